@@ -194,7 +194,6 @@ func (c *readBugCluster) disputeMarkedContacts() {
 	c.activate(queryBug(cluster.ContactListQuery))
 	search := wrongRead{path: "/v1/contact-searches", body: `{"text":"` + mark + `"}`, want: mark}
 	c.readAndSell(search, readsForConviction)
-	c.repeatUntilVerdict(search)
 	c.expectReplacement()
 }
 

@@ -6,7 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"slices"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -99,6 +99,8 @@ const (
 	readsForConviction = 3
 	// pageLifetime is longer than a front end caches a page.
 	pageLifetime = time.Second
+	// lateResultTimeout is how long a front end waits for the slowest node's result.
+	lateResultTimeout = 2 * time.Second
 	// checkTime is longer than the nodes take to check and convict a node.
 	checkTime = 3 * time.Second
 )
@@ -119,29 +121,34 @@ func (c *readBugCluster) send(read wrongRead) (status int, response string) {
 func (c *readBugCluster) readAndSell(read wrongRead, times int) {
 	c.T.Helper()
 	for range times {
-		time.Sleep(pageLifetime / 2) // together, the two sleeps outlast the cached page
+		time.Sleep(pageLifetime)
+		before := c.countWrongResults()
 		if status, response := c.send(read); status != http.StatusOK || !strings.Contains(response, read.want) {
 			c.T.Fatalf("%s: status %d, want a response with %s: %.500s", read.path, status, read.want, response)
 		}
-		time.Sleep(pageLifetime / 2)
 
-		// Sell only now, because a late result is compared only if it is for the same data.
+		// The sale must wait, because a late result is compared only if it is for the same data.
+		c.awaitWrongResult(before)
 		c.shop.sell(1)
 	}
 }
 
-// repeatUntilVerdict sends read again if no verdict follows, because a result that a busy machine delays for two seconds is
-// never compared. At full scale the machine is quiet, so the reads so far must be enough.
-func (c *readBugCluster) repeatUntilVerdict(read wrongRead) {
-	c.T.Helper()
-	for range testscale.Of(3, 0) {
-		for began := time.Now(); time.Since(began) < 5*checkTime; time.Sleep(100 * time.Millisecond) {
-			if incidents, _ := c.Incidents(c.before + 1); slices.ContainsFunc(incidents, isVerdict) {
-				return
-			}
+// countWrongResults returns how many wrong results of the faulty node the front end has seen, as text.
+func (c *readBugCluster) countWrongResults() string {
+	_, metrics, err := c.Get("/metrics")
+	harness.MustSucceed(c.T, err)
+	return string(wrongResultsMetric.Find(metrics))
+}
+
+var wrongResultsMetric = regexp.MustCompile(`\ndems_frontend_wrong_answers_total\{node="` + faultyNode + `"\} \d+`)
+
+// awaitWrongResult waits until countWrongResults differs from before. It gives up without an error, because some reads
+// don't reach the faulty node, and others only make it a suspect.
+func (c *readBugCluster) awaitWrongResult(before string) {
+	for began := time.Now(); time.Since(began) < lateResultTimeout; time.Sleep(50 * time.Millisecond) {
+		if c.countWrongResults() != before {
+			return
 		}
-		c.T.Log("there is no verdict yet, so the read is repeated")
-		c.readAndSell(read, 1)
 	}
 }
 
@@ -201,7 +208,6 @@ func TestThreeWrongReadsGetANodeReplaced(t *testing.T) {
 			default:
 				c.readAndSell(read, readsForConviction)
 			}
-			c.repeatUntilVerdict(read)
 			c.expectReplacement()
 			c.shop.expectOrdersKeptAndSalesWork()
 		})
@@ -241,13 +247,11 @@ func TestEachConvictionNeedsThreeNewWrongReads(t *testing.T) {
 			c.expectNoConviction()
 		}
 		c.readAndSell(read, 1)
-		c.repeatUntilVerdict(read)
 		c.expectReplacement()
 	}
 
 	c.WaitHealthy(harness.ReadyDeadline)
 	c.readAndSell(read, readsForConviction)
-	c.repeatUntilVerdict(read)
 	awaitNode(c.ProcessCluster, faultyNode, "is quarantined, and nothing else", func(n cluster.NodeView) bool {
 		return n.Problems.Has("quarantined") && len(n.Problems.All()) == 1
 	})
