@@ -21,8 +21,7 @@ func eachRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
 	}
 }
 
-// TestBackup reads the released backups. TestReleasedData in dems/test runs clusters on them and on
-// the released folders.
+// TestBackup reads the released backups. TestReleasedData in test/smoke also runs clusters on the released data.
 func TestBackup(t *testing.T) { eachRelease(t, readBackup) }
 
 func readBackup(t *testing.T, r release.Release) {

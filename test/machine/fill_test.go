@@ -182,9 +182,6 @@ func TestSmallDisksFill(t *testing.T) {
 		"one node":     {nodes: 1, seats: smallOrder},
 		"large orders": {nodes: 1, seats: largeOrder},
 	} {
-		if test.seats == largeOrder && !testscale.Full {
-			continue // it takes longer than the other two together
-		}
 		t.Run(name, func(t *testing.T) {
 			c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), test.nodes)}
 			c.NodeFlags = []string{"--snapshot-interval", "1s"}

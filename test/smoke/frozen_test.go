@@ -25,17 +25,7 @@ import (
 type incarnations map[string]uint64
 
 // TestReleasedData restores clusters from the backup, one data folder and the log archive that each release wrote.
-// The short scale takes only the oldest release and those with a log archive. TestOtherFrozenFolders opens the others'
-// data directories, and test/frozen and test/mirror restore their backups.
-func TestReleasedData(t *testing.T) {
-	var releases []release.Release
-	for i, r := range release.All {
-		if testscale.Full || i == 0 || r.HasLogArchive() {
-			releases = append(releases, r)
-		}
-	}
-	harness.EachOf(t, releases, openReleasedData)
-}
+func TestReleasedData(t *testing.T) { harness.EachOf(t, release.All, openReleasedData) }
 
 func openReleasedData(t *testing.T, r release.Release) {
 	restore := func(t *testing.T, backup string) {
@@ -57,9 +47,12 @@ func openReleasedData(t *testing.T, r release.Release) {
 		}
 	}
 
-	t.Run("backup", func(t *testing.T) {
-		restore(t, harness.ReleasedFile(r, "cluster.backup"))
-	})
+	// test/frozen and test/mirror also restore every release's backup, so the short scale takes only a few.
+	if testscale.Full || r.Version == release.All[0].Version || r.HasLogArchive() {
+		t.Run("backup", func(t *testing.T) {
+			restore(t, harness.ReleasedFile(r, "cluster.backup"))
+		})
+	}
 	t.Run("one folder", func(t *testing.T) {
 		backup := filepath.Join(t.TempDir(), "backup")
 		harness.RunTool(t, "", harness.Demsd(), "recover", "--data-dir", filepath.Join(frozenFolders(t, r), "n3"), "--to", backup)
