@@ -95,8 +95,7 @@ func (e *event) queueHeads() (t queueHeads) {
 	return t
 }
 
-// next returns the number of the first wait at e that fits, or 0. e must have gained neither waits nor free seats since t
-// was created.
+// next returns the first wait at e that fits, or 0. e must have gained neither waits nor free seats since t was created.
 func (t *queueHeads) next(e *event) (first uint64) {
 	for t.heads.Len() > 0 {
 		number, d := t.heads.At(0)

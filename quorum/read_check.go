@@ -11,8 +11,7 @@ import (
 // suspect: it has all voters repeat the read at one log index, and compares the digests of their results. Each voter's
 // digest is a sample.
 
-// WrongReads is how many hints start a check, and how many wrong results the check must then find for a verdict. The same
-// number of right results in a row clears the suspect.
+// WrongReads is how many hints start a check. The check ends after that many wrong results, or that many right ones in a row.
 const WrongReads = 3
 
 // CheckOutcome is what the samples of a read show about a suspect.
