@@ -225,6 +225,8 @@ GO_TEST_SERVERS = MAKEFLAGS= go test -vet=off -count=1 -parallel $(AT_ONCE) $(TE
 RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race $(SLOW_TEST_FLAGS) -tags machine -exec 'env CGO_ENABLED=0 GOGC=100'
 # Runs a command only on processor time that nothing else wants.
 WHEN_IDLE = nice -n 19 $(shell chrt --idle 0 true 2>/dev/null && echo chrt --idle 0)
+# With an empty build cache, the other jobs can keep such a command waiting for most of an hour.
+IDLE_TIMEOUT := -timeout 2h
 # $(call STAGES,TARGETS) makes the targets one after the other, prints the time of each, and stops at the first that fails.
 # An optional second argument is a command that runs make, such as $(WHEN_IDLE).
 STAGES = for target in $(1); do .ci/stage $(2) $(MAKE) --no-print-directory $$target; done
@@ -303,14 +305,14 @@ DOCKER_STAGE ?= test-e2e-docker
 test-e2e-machine: $(DOCKER_STAGE)
 	$(GO_TEST_SERVERS) -timeout 30m -skip $(call EXACTLY,$(WITHOUT) $(COMPOSE_TESTS) $(MEMORY_LIMIT_TESTS)) ./test/machine
 
-# One suite, for example make test-e2e-browser.
+# One suite, for example make test-e2e-browser. The timeout allows for the first run, which compiles old releases.
 test-e2e-%:
-	$(GO_TEST_SERVERS) -timeout 30m -skip $(call EXACTLY,$(WITHOUT)) ./test/$*
+	$(GO_TEST_SERVERS) -timeout 60m -skip $(call EXACTLY,$(WITHOUT)) ./test/$*
 
 # In virtual time, goroutines mostly hand work to each other, which costs less on one thread.
 .PHONY: test-simulation
 test-simulation: ## run the scenario tests and the simulation, which use virtual time
-	$(GO_TEST) $(SLOW_TEST_FLAGS) -exec 'env GOMAXPROCS=1' -timeout 60m $(SIMULATION) $(SCENARIOS)
+	$(GO_TEST) $(SLOW_TEST_FLAGS) -exec 'env GOMAXPROCS=1' $(IDLE_TIMEOUT) $(SIMULATION) $(SCENARIOS)
 
 .PHONY: test-race
 test-race:
@@ -319,8 +321,8 @@ test-race:
 # The detector makes a cluster nine times slower, so it gets only one seed of the simulation here.
 .PHONY: test-race-large
 test-race-large:
-	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -skip '$(BULKY)' $(LARGE_CONCURRENT)
-	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -run '^TestSeeds$$' $(SIMULATION) -args -seeds 1
+	$(RACE) -vet=off $(IDLE_TIMEOUT) $(TESTFLAGS) -skip '$(BULKY)' $(LARGE_CONCURRENT)
+	$(RACE) -vet=off $(IDLE_TIMEOUT) $(TESTFLAGS) -run '^TestSeeds$$' $(SIMULATION) -args -seeds 1
 
 # ---- Tests that .ci/run leaves out ----
 
