@@ -119,7 +119,7 @@ screenshot: ## retake the screenshots in the README and the manual (needs chromi
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 LINT = $(GO) vet $(1); GOGC=300 "$(CURDIR)/bin/lint/staticcheck" $(1)
 # The build tags of tests that a plain go test leaves out.
-TEST_TAGS := planted,machine,oldreleases
+TEST_TAGS := planted,machine,oldreleases,sweep
 
 .PHONY: tools
 tools: ## check that the programs for make test-full are installed, and say how to install the missing ones
@@ -156,7 +156,7 @@ check-generated: ## check that openapi.json, docs/reference, the console's bundl
 # A test's directory decides which target runs it. .ci/run fails if a test is not run by any.
 
 # End-to-end tests start real servers, browsers and containers. make test runs those of test/smoke.
-END_TO_END := $(addprefix dems/test/,machine browser faults release manual mirror)
+END_TO_END := $(addprefix dems/test/,machine browser faults release manual mirror sweep)
 END_TO_END_STAGES = $(addprefix test-e2e-,$(notdir $(END_TO_END:/=)))
 # The tests of test/machine that use Docker.
 COMPOSE_TESTS := TestCompose TestComposeBuildsOnce TestComposeDrill
@@ -200,12 +200,18 @@ TESTFLAGS :=
 WITHOUT :=
 FUZZTIME := 10s
 SOAK := 30m
+# The cases of make sweep. SEED repeats an earlier draw, and CASE runs chosen cases instead. SOURCE is another source tree
+# to test, and SWEEP_LOGS is a directory for the logs of failed cases.
+LEADERS := 40
+FOLLOWERS := 12
+NODES := 3
+PARALLEL = $(AT_ONCE)
 
 # The targets that .ci/run is made of.
 CI_TARGETS := check-generated test test-full test-slow test-long test-machine test-e2e-% test-simulation test-race test-race-large
 # DWARF takes an eighth of the compiler's time, and only debuggers read it.
-lint lint-rest $(CI_TARGETS) test-old-releases race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
-$(CI_TARGETS) race: export TMPDIR := $(or $(TMPDIR),$(shell sh .ci/tmpdir))
+lint lint-rest $(CI_TARGETS) test-old-releases race sweep: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
+$(CI_TARGETS) race sweep: export TMPDIR := $(or $(TMPDIR),$(shell sh .ci/tmpdir))
 # Property tests get few cases, and the same ones every time. make reliability draws new ones.
 $(CI_TARGETS) race: export RAPID_CHECKS ?= 30
 $(CI_TARGETS) race: export RAPID_SEED ?= 1
@@ -353,9 +359,18 @@ reliability: planted ## run the exhaustive tests: all seeds, the planted bugs, o
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) $(WITH_BUGS) -run Plant $(SIMULATION) -args -seeds 1000
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(filter-out dems/test/release,$(END_TO_END))
 	$(MAKE) --no-print-directory test-old-releases TESTFLAGS='-v $(TESTFLAGS)'
+	$(MAKE) --no-print-directory sweep LEADERS=600 FOLLOWERS=200
+	$(MAKE) --no-print-directory sweep LEADERS=60 FOLLOWERS=20 NODES=5
 	go test -timeout 30m -run '^$$' -bench WorstCase -benchtime 1x ./fsm
 	DEMS_RELIABILITY= $(MAKE) --no-print-directory race
 	cd test/compare && go test -count=1 -timeout 30m -v $(TESTFLAGS) -p 1 ./...
+
+# Without a package as its argument, go test prints the output immediately.
+.PHONY: sweep
+sweep: ## break random functions of a node, and check that sales continue: make sweep LEADERS=600 FOLLOWERS=200
+	@cd test/sweep && go test -vet=off -timeout 0 -tags sweep -run '^TestSweep$$' $(TESTFLAGS) -args \
+		-leaders $(LEADERS) -followers $(FOLLOWERS) -nodes $(NODES) -at-once $(PARALLEL) -seed $(or $(SEED),0) -case '$(CASE)' \
+		-source '$(abspath $(SOURCE))' $(if $(SWEEP_LOGS),-logs '$(abspath $(SWEEP_LOGS))')
 
 .PHONY: replay
 replay: ## run one seed of the simulation, and print its trace: make replay SEED=7

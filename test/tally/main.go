@@ -147,6 +147,8 @@ func isForReliability(folder, constraint, name string) bool {
 		return strings.Contains(name, "Plant")
 	case "linux && oldreleases": // make test-old-releases
 		return folder == "test/release" || folder == "test/browser" && name == "TestUpgradeOfUnbundledPage"
+	case "linux && sweep": // make sweep
+		return folder == "test/sweep" && name == "TestSweep"
 	case "", "linux":
 		return folder == "test/reliability" && name != "TestLostServer" && name != "TestFreeEvent" // make test-e2e-systemd
 	}
