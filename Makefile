@@ -200,8 +200,7 @@ TESTFLAGS :=
 WITHOUT :=
 FUZZTIME := 10s
 SOAK := 30m
-# The cases of make sweep. SEED repeats an earlier draw, and CASE runs chosen cases instead. SOURCE is another source tree
-# to test, and SWEEP_LOGS is a directory for the logs of failed cases.
+# The size of make sweep. docs/internals/testing.md also describes SEED, CASE, CLIENTS, SOURCE and SWEEP_LOGS.
 LEADERS := 40
 FOLLOWERS := 12
 NODES := 3
@@ -359,8 +358,8 @@ reliability: planted ## run the exhaustive tests: all seeds, the planted bugs, o
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) $(WITH_BUGS) -run Plant $(SIMULATION) -args -seeds 1000
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(filter-out dems/test/release,$(END_TO_END))
 	$(MAKE) --no-print-directory test-old-releases TESTFLAGS='-v $(TESTFLAGS)'
-	$(MAKE) --no-print-directory sweep LEADERS=600 FOLLOWERS=200
-	$(MAKE) --no-print-directory sweep LEADERS=60 FOLLOWERS=20 NODES=5
+	DEMS_RELIABILITY= $(MAKE) --no-print-directory sweep LEADERS=600 FOLLOWERS=200
+	DEMS_RELIABILITY= $(MAKE) --no-print-directory sweep LEADERS=60 FOLLOWERS=20 NODES=5
 	go test -timeout 30m -run '^$$' -bench WorstCase -benchtime 1x ./fsm
 	DEMS_RELIABILITY= $(MAKE) --no-print-directory race
 	cd test/compare && go test -count=1 -timeout 30m -v $(TESTFLAGS) -p 1 ./...
@@ -370,7 +369,7 @@ reliability: planted ## run the exhaustive tests: all seeds, the planted bugs, o
 sweep: ## break random functions of a node, and check that sales continue: make sweep LEADERS=600 FOLLOWERS=200
 	@cd test/sweep && go test -vet=off -timeout 0 -tags sweep -run '^TestSweep$$' $(TESTFLAGS) -args \
 		-leaders $(LEADERS) -followers $(FOLLOWERS) -nodes $(NODES) -at-once $(PARALLEL) -seed $(or $(SEED),0) -case '$(CASE)' \
-		-source '$(abspath $(SOURCE))' $(if $(SWEEP_LOGS),-logs '$(abspath $(SWEEP_LOGS))')
+		-clients $(or $(CLIENTS),0) -source '$(abspath $(SOURCE))' $(if $(SWEEP_LOGS),-logs '$(abspath $(SWEEP_LOGS))')
 
 .PHONY: replay
 replay: ## run one seed of the simulation, and print its trace: make replay SEED=7

@@ -40,6 +40,16 @@ type sweepCase struct {
 	fault    tripwire.Fault
 	function string
 	nodes    int
+	clients  int // how many sales can be pending; see clientsFor
+}
+
+// clientsFor gives half of the functions a single client. With many clients, a slow leader builds up a backlog, and soon
+// looks like one that hangs. With one client, it stays merely slow, and its followers have few writes to judge it by.
+func clientsFor(function string) int {
+	if crc32.ChecksumIEEE([]byte(function))>>31 == 0 {
+		return 1
+	}
+	return manyClients
 }
 
 func (c sweepCase) String() string { return fmt.Sprintf("%s:%s:%s", c.role, c.fault, c.function) }
@@ -108,8 +118,8 @@ func (o *outcome) String() string {
 	case !o.wasHit():
 		verdict = "not hit"
 	}
-	line := fmt.Sprintf("%-7s %s nodes=%d elections=%d leader=%s>%s write=%.2fs read=%.2fs expiry=%.2fs frontend=%.2fs slow=%.1fs "+
-		"restarts=%d took=%.1fs [%s]", verdict, o.sweepCase, o.nodes, o.elections, o.firstLeader, o.lastLeader,
+	line := fmt.Sprintf("%-7s %s nodes=%d clients=%d elections=%d leader=%s>%s write=%.2fs read=%.2fs expiry=%.2fs frontend=%.2fs "+
+		"slow=%.1fs restarts=%d took=%.1fs [%s]", verdict, o.sweepCase, o.nodes, o.clients, o.elections, o.firstLeader, o.lastLeader,
 		o.longestWrite.Seconds(), o.longestRead.Seconds(), o.expiry.Seconds(), o.frontEnd.Seconds(), o.slowUntil.Seconds(),
 		o.restarts, o.took.Seconds(), o.status)
 	if o.hasFailed() {
@@ -155,6 +165,7 @@ func parseCase(text string, nodes int, functions []instrument.Function) (sweepCa
 		return c, fmt.Errorf("case %q: the function does not return an error", text)
 	}
 	c.function = matches[0].Name
+	c.clients = clientsFor(c.function)
 	return c, nil
 }
 
@@ -170,7 +181,7 @@ func (r runner) run(t *testing.T, c sweepCase, allowed limits) *outcome {
 	began := time.Now()
 	hasRun := t.Run(strings.ReplaceAll(c.String(), "/", "."), func(t *testing.T) {
 		servers := startCluster(t, r.program, c.nodes)
-		w := newWorkload(servers, allowed)
+		w := newWorkload(servers, c.clients, allowed)
 		w.prepare()
 		before := servers.mustStatus()
 		o.firstLeader = before.Leader

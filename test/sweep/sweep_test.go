@@ -30,6 +30,7 @@ var (
 	followerCases = flag.Int("followers", 12, "the number of cases on a follower")
 	seed          = flag.Uint64("seed", 0, "determines the cases; 0 draws a new seed")
 	nodeCount     = flag.Int("nodes", 3, "3 nodes with one faulty node, or 5 with two")
+	clientCount   = flag.Int("clients", 0, "how many sales can be pending (default: 1 or 24, depending on the function)")
 	atOnce        = flag.Int("at-once", 4, "how many cases run at the same time")
 	chosenCases   = flag.String("case", "", "run these cases instead of random ones: ROLE:FAULT:FUNCTION, separated by commas or spaces")
 	sourceDir     = flag.String("source", "", "the source tree whose demsd is tested (default: this one)")
@@ -38,8 +39,8 @@ var (
 
 // TestSweep is make sweep. It prints its results as they arrive, because it can take an hour.
 func TestSweep(t *testing.T) {
-	if *nodeCount != 3 && *nodeCount != 5 || *atOnce < 1 {
-		t.Fatal("the number of nodes must be 3 or 5, and at least one case must run at a time")
+	if *nodeCount != 3 && *nodeCount != 5 || *atOnce < 1 || *clientCount < 0 {
+		t.Fatal("NODES must be 3 or 5, and PARALLEL and CLIENTS must be positive")
 	}
 	began := time.Now()
 	program, functions := build(t, cmp.Or(*sourceDir, "."), func(string) bool { return true })
@@ -72,13 +73,13 @@ func TestSweep(t *testing.T) {
 	}
 	for _, q := range queues {
 		if q.wanted > 0 {
-			t.Errorf("%d more cases were wanted, but no other function was called", q.wanted)
+			t.Errorf("%d of the wanted cases are missing, because the workload did not call enough of the functions", q.wanted)
 		}
 	}
 }
 
 func commandFor(c sweepCase) string {
-	command := fmt.Sprintf("make sweep CASE=%s NODES=%d", c, c.nodes)
+	command := fmt.Sprintf("make sweep CASE=%s NODES=%d CLIENTS=%d", c, c.nodes, c.clients)
 	if *sourceDir != "" {
 		command += fmt.Sprintf(" SOURCE=%q", *sourceDir)
 	}
@@ -108,7 +109,7 @@ func drawCases(t *testing.T, r runner, functions []instrument.Function) []*queue
 // discover runs the workload without a fault, and returns the functions that it runs in each role.
 func discover(t *testing.T, r runner) map[role]map[string]bool {
 	const attempts = 5 // on a busy machine, an election can mix up the roles
-	c := sweepCase{role: leader, fault: tripwire.Record, function: "all", nodes: *nodeCount}
+	c := sweepCase{role: leader, fault: tripwire.Record, function: "all", nodes: *nodeCount, clients: manyClients}
 	for range attempts {
 		o := r.run(t, c, c.promised())
 		if o.hasFailed() || o.elections > 0 {
@@ -145,7 +146,7 @@ func shuffledCases(of role, functions []instrument.Function, called map[string]b
 		cases := map[sweepCase]bool{} // a package can have several functions called init
 		for _, f := range functions {
 			if called[f.Name] && (fault != tripwire.Error || f.ReturnsError) {
-				cases[sweepCase{role: of, fault: fault, function: f.Name, nodes: *nodeCount}] = true
+				cases[sweepCase{role: of, fault: fault, function: f.Name, nodes: *nodeCount, clients: clientsFor(f.Name)}] = true
 			}
 		}
 		byFault[i] = slices.SortedFunc(maps.Keys(cases), func(a, b sweepCase) int { return bytes.Compare(rank(a), rank(b)) })
@@ -171,6 +172,7 @@ func runAll(t *testing.T, r runner, queues []*queue) (outcomes []*outcome) {
 		for _, q := range queues {
 			if q.wanted > 0 && len(q.cases) > 0 {
 				c := q.cases[0]
+				c.clients = cmp.Or(*clientCount, c.clients)
 				q.cases = q.cases[1:]
 				q.wanted--
 				return q, c

@@ -21,10 +21,12 @@ import (
 const (
 	// salePeriod is the time between sales. It is long, so that many cases can run at the same time.
 	salePeriod = 100 * time.Millisecond
-	// maxPending is how many requests can be waiting before the workload stops sending more.
-	maxPending = 24
+	// manyClients is how many writes or reads can be pending before the workload stops sending more.
+	manyClients = 24
 	// calmWrites is how many writes in a row must be fast before a case ends.
 	calmWrites = 20
+	// maxUsualWrite keeps a stall before the fault from making slow writes look normal.
+	maxUsualWrite = 50 * time.Millisecond
 	// holdSeconds is how long the hold lasts. Sales continue for most of that time.
 	holdSeconds = 2
 	// quietBeforeExpiry is how long before the hold's expiry sales pause. Any sale would bring the time into the log, and
@@ -54,7 +56,8 @@ type workload struct {
 	usual   time.Duration // how long a write took before the fault
 	began   time.Time     // when the fault began
 	pending sync.WaitGroup
-	slots   chan struct{} // has an element for each pending request
+	writers chan struct{} // has an element for each pending sale
+	readers chan struct{} // has an element for each pending read
 
 	mu sync.Mutex
 	measurements
@@ -86,11 +89,12 @@ type request struct {
 	user, method, path, body string
 }
 
-func newWorkload(servers *cluster, allowed limits) *workload {
+func newWorkload(servers *cluster, clients int, allowed limits) *workload {
 	return &workload{
 		servers: servers,
 		allowed: allowed,
-		slots:   make(chan struct{}, maxPending),
+		writers: make(chan struct{}, clients),
+		readers: make(chan struct{}, manyClients),
 		offered: map[string]int{},
 		sold:    map[string]map[string]int{bookedEvent: {}, orderEvent: {}, heldEvent: {}},
 	}
@@ -115,7 +119,7 @@ func (w *workload) prepare() {
 	if w.hasFailed() {
 		t.Fatalf("before the fault: %v", w.failures)
 	}
-	w.usual = slices.Min(times)
+	w.usual = min(slices.Min(times), maxUsualWrite)
 	w.measurements = measurements{}
 }
 
@@ -144,18 +148,14 @@ func (w *workload) run() {
 func (w *workload) sellUntil(isDone func() bool) {
 	ticker := time.NewTicker(salePeriod)
 	defer ticker.Stop()
-	for tick := 0; !w.hasFailed() && !isDone(); tick++ {
-		switch tick % 4 {
-		case 0:
-			w.start(w.book)
-		case 1:
-			w.start(func() { w.order(orderEvent) })
-			w.start(w.readEvent)
-		case 2:
-			w.start(w.book)
-		case 3:
-			w.start(func() { w.order(orderEvent) })
-			w.start(w.readOrder)
+	sales := []func(){w.book, func() { w.order(orderEvent) }}
+	reads := []func(){w.readEvent, w.readOrder}
+	for tick, sent := 0, 0; !w.hasFailed() && !isDone(); tick++ {
+		if w.start(w.writers, sales[sent%len(sales)]) {
+			sent++
+		}
+		if tick%2 == 1 {
+			w.start(w.readers, reads[tick/2%len(reads)])
 		}
 		<-ticker.C
 	}
@@ -177,15 +177,17 @@ func (w *workload) sellUntilCalm() {
 	})
 }
 
-// start runs ask in the background, unless too many requests are pending.
-func (w *workload) start(ask func()) {
+// start runs ask in the background, unless clients is full. It reports whether it did.
+func (w *workload) start(clients chan struct{}, ask func()) bool {
 	select {
-	case w.slots <- struct{}{}:
+	case clients <- struct{}{}:
 		w.pending.Go(func() {
 			ask()
-			<-w.slots
+			<-clients
 		})
+		return true
 	default:
+		return false
 	}
 }
 
@@ -346,7 +348,7 @@ func (w *workload) restartSecondFrontEnd() {
 func (w *workload) sellThroughSecondFrontEnd(within time.Duration) (took time.Duration) {
 	customer := w.newCustomer(bookedEvent, 1)
 	began := time.Now()
-	for wait.For(w.servers.T.Context(), salePeriod/2) {
+	for !w.hasFailed() && wait.For(w.servers.T.Context(), salePeriod/2) {
 		err := w.send(w.servers.secondURL, bookingOf(customer), nil)
 		took = time.Since(began)
 		if took > within {
