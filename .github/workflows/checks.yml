@@ -77,6 +77,7 @@ jobs:
           - test-e2e-faults
           - test-e2e-manual
           - test-e2e-mirror
+          - test-e2e-sweep
           - test-e2e-systemd
     steps:
       - uses: actions/checkout@v5
