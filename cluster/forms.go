@@ -48,25 +48,12 @@ func DecodeEntry(data []byte) (Entry, error) { return DecodeEntryInto(nil, data)
 // All elements of commands up to its capacity must be zero. Allocating a new slice for every batch would cost a node a
 // tenth of its processing time.
 func DecodeEntryInto(commands []dems.Command, data []byte) (Entry, error) {
-	data, salt, err := unsalt(data)
+	data, stamp, salt, err := unwrapEntry(data)
 	if err != nil {
-		return Entry{}, fmt.Errorf("salt of an entry: %w", err)
-	}
-	data, stamp, err := unstamp(data)
-	if err != nil {
-		return Entry{}, fmt.Errorf("stamp of an entry: %w", err)
+		return Entry{}, err
 	}
 
-	if len(data) > MaxPlanEntryBytes {
-		return Entry{}, tooLarge(data)
-	}
-	if len(data) < 6 || data[0] != entryVersion {
-		return Entry{}, fmt.Errorf("entry: too short or of an unknown version: %w", ErrMalformed)
-	}
 	body := data[:len(data)-4]
-	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(data[len(data)-4:]) {
-		return Entry{}, fmt.Errorf("entry: wrong checksum: %w", ErrMalformed)
-	}
 	c, entry := NewReader(body[1:]), Entry{Time: stamp, Salt: salt, Batch: Batch{Commands: commands[:0]}}
 	entryFields(c, &entry)
 	if c.Finish() != nil {
@@ -77,6 +64,37 @@ func DecodeEntryInto(commands []dems.Command, data []byte) (Entry, error) {
 		return Entry{}, tooLarge(data)
 	}
 	return entry, nil
+}
+
+// CheckEntry returns an error if the encoded entry in data is damaged. It verifies the checksums, which cover every
+// bit, and is much cheaper than DecodeEntry. Stamp and Salt keep the checksum of what they wrap, so they hide no damage.
+func CheckEntry(data []byte) error {
+	_, _, _, err := unwrapEntry(data)
+	return err
+}
+
+// unwrapEntry verifies all checksums in data. It returns the entry as its proposer encoded it, and what the leader has
+// added.
+func unwrapEntry(data []byte) (entry []byte, stamp Time, salt uint64, err error) {
+	data, salt, err = unsalt(data)
+	if err != nil {
+		return nil, Time{}, 0, fmt.Errorf("salt of an entry: %w", err)
+	}
+	data, stamp, err = unstamp(data)
+	if err != nil {
+		return nil, Time{}, 0, fmt.Errorf("stamp of an entry: %w", err)
+	}
+
+	if len(data) > MaxPlanEntryBytes {
+		return nil, Time{}, 0, tooLarge(data)
+	}
+	if len(data) < 6 || data[0] != entryVersion {
+		return nil, Time{}, 0, fmt.Errorf("entry: too short or of an unknown version: %w", ErrMalformed)
+	}
+	if crc32.Checksum(data[:len(data)-4], castagnoli) != binary.LittleEndian.Uint32(data[len(data)-4:]) {
+		return nil, Time{}, 0, fmt.Errorf("entry: wrong checksum: %w", ErrMalformed)
+	}
+	return data, stamp, salt, nil
 }
 
 func tooLarge(entry []byte) error {

@@ -71,3 +71,37 @@ func TestLevelOfBatch(t *testing.T) {
 		}
 	}
 }
+
+// A bit may flip before the leader wraps an entry, or afterwards in any of the layers.
+func TestCheckEntryFindsEveryFlippedBit(t *testing.T) {
+	at := cluster.Time{AtLeast: time.UnixMilli(5000).UTC(), AtMost: time.UnixMilli(5003).UTC()}
+	batch := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
+		Session: 1, Number: 1, Commands: []dems.Command{draw.Example(t, dems.HoldSeat)},
+	}})
+
+	for name, wrap := range map[string]func([]byte) []byte{
+		"plain":              bytes.Clone,
+		"stamped":            func(entry []byte) []byte { return cluster.Stamp(entry, at) },
+		"salted":             func(entry []byte) []byte { return cluster.Salt(entry, 7) },
+		"stamped and salted": func(entry []byte) []byte { return cluster.Salt(cluster.Stamp(entry, at), 7) },
+	} {
+		flipped := func(data []byte, bit int) []byte {
+			data = bytes.Clone(data)
+			data[bit/8] ^= 1 << (bit % 8)
+			return data
+		}
+		if err := cluster.CheckEntry(wrap(batch)); err != nil {
+			t.Errorf("%s: an intact entry is rejected: %v", name, err)
+		}
+		for bit := range 8 * len(batch) {
+			if cluster.CheckEntry(wrap(flipped(batch, bit))) == nil {
+				t.Errorf("%s: wrapping hides that bit %d has flipped", name, bit)
+			}
+		}
+		for bit := range 8 * len(wrap(batch)) {
+			if cluster.CheckEntry(flipped(wrap(batch), bit)) == nil {
+				t.Errorf("%s: no checksum covers bit %d", name, bit)
+			}
+		}
+	}
+}

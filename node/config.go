@@ -104,6 +104,9 @@ type Hooks struct {
 	Applied func(AppliedEntry)
 	// Writing is called before each write to the Raft log. To simulate a slow disk, it may block. It may be nil.
 	Writing func()
+	// Storing is called with the data of each entry, before and after the node stores it. To simulate faulty memory, it
+	// may change data, immediately or later. It may be nil.
+	Storing func(data []byte, isStored bool)
 }
 
 // AppliedEntry is an entry of the log as one node has applied it.

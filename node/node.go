@@ -112,6 +112,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	n := &Node{config: &config, metrics: measured, phase: phase, raft: lifecycle.NewRaft(phase)}
 	settings := config.storageConfig()
 	settings.Fail, settings.Writing = phase.Fail, config.Writing
+	settings.Storing = config.Storing
 	settings.Observe = func(took time.Duration) { measured.store.Observe(took.Seconds()) }
 
 	var err error

@@ -3,8 +3,10 @@ package node_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -371,7 +373,9 @@ func TestEntryThatCannotBeAppliedStopsTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{Nodes: 1})
 		n := c.Node("n1")
-		_ = n.Raft().Apply([]byte("nonsense"), time.Second).Error()
+		nonsense := []byte("\x01nonsense") // with a valid version and checksum, or it would count as damaged in memory
+		nonsense = binary.LittleEndian.AppendUint32(nonsense, crc32.Checksum(nonsense, crc32.MakeTable(crc32.Castagnoli)))
+		_ = n.Raft().Apply(nonsense, time.Second).Error()
 		if err := n.Err(); err == nil || !strings.Contains(err.Error(), "apply log entry: index") {
 			t.Fatal(err)
 		}

@@ -30,6 +30,7 @@
 //   - fix_backoff.go: a follower that is back receives no entries for 10 s.
 //   - fix_slow_restore.go: a follower needs one snapshot after another.
 //   - fix_damaged_snapshot.go: a leader keeps trying to send an unreadable snapshot.
+//   - fix_damaged_cache.go: a leader keeps sending an entry that was damaged in its memory.
 //   - fix_stalled_leader.go: a leader that cannot write remains the leader.
 //   - fix_transfer.go: a leadership transfer blocks all writes.
 //   - fix_unknown_candidate.go: a node does not vote for a new voter.

@@ -78,11 +78,50 @@ func TestCommandThatCannotBeDecoded(t *testing.T) {
 	dir := t.TempDir()
 	folder := mustOpen(t, config(dir))
 	fill(t, folder, 1, 3)
-	if err := folder.Log.StoreLog(&raft.Log{Index: 4, Term: 2, Type: raft.LogCommand, Data: []byte("nonsense")}); err != nil {
+	nonsense := &raft.Log{Index: 4, Term: 2, Type: raft.LogCommand, Data: []byte("nonsense")}
+	nonsense.Extensions = checksum(nonsense)
+	if err := folder.Log.bolt.StoreLog(nonsense); err != nil {
 		t.Fatal(err)
 	}
 	mustClose(t, folder)
 	expectOpenError(t, config(dir), "corrupt at index 4")
+}
+
+func TestEntryDamagedInMemoryIsNotStored(t *testing.T) {
+	var reported error
+	settings := config(t.TempDir())
+	settings.Fail = func(err error) { reported = err }
+	folder := mustOpen(t, settings)
+	fill(t, folder, 1, 3)
+
+	damaged := command(5)
+	damaged.Data[20] ^= 1
+	err := folder.Log.StoreLogs([]*raft.Log{command(4), damaged})
+	if !errors.Is(err, ErrDamagedInMemory) || reported != err || errors.Is(err, ErrReplace) {
+		t.Errorf("returned %v and reported %v, want ErrDamagedInMemory without ErrReplace", err, reported)
+	}
+	mustClose(t, folder)
+
+	folder = mustOpen(t, settings)
+	defer mustClose(t, folder)
+	if folder.Extent.Last != 3 {
+		t.Errorf("the log ends at %d, want 3", folder.Extent.Last)
+	}
+}
+
+func TestConfigurationIsComparedWithItsStoredCopy(t *testing.T) {
+	folder := mustOpen(t, config(t.TempDir()))
+	defer mustClose(t, folder)
+	fill(t, folder, 1, 1)
+
+	var configuration raft.Log
+	if err := errors.Join(folder.Log.GetLog(1, &configuration), folder.Log.CheckInMemory(&configuration)); err != nil {
+		t.Fatal(err)
+	}
+	configuration.Data[len(configuration.Data)-1] ^= 1
+	if err := folder.Log.CheckInMemory(&configuration); !errors.Is(err, ErrDamagedInMemory) {
+		t.Errorf("got %v, want ErrDamagedInMemory", err)
+	}
 }
 
 func TestFailedWritesAreReported(t *testing.T) {

@@ -17,6 +17,11 @@ var ErrReplace = errors.New("replace this node")
 // be kept, and the error says how to recover the data.
 var ErrRecover = errors.New("recover this node")
 
+// ErrDamagedInMemory means that an entry has changed in this process's memory. The node must stop. Nothing damaged is
+// on the disk, so a restart helps.
+var ErrDamagedInMemory = errors.New("damaged in this node's memory; the data directory is intact, so start the node " +
+	"again, and test the server's memory if this recurs")
+
 // WriteError returns an error that says what could not be written, where, why, and what to do.
 func WriteError(what, dir string, err error) error {
 	advice := "check the disk and start the node again"

@@ -45,6 +45,9 @@ type Config struct {
 	Observe func(time.Duration)
 	// Writing is called before each write to the Raft log. Tests block in it to simulate a slow disk. It may be nil.
 	Writing func()
+	// Storing is called with the data of each entry, before and after it is stored. Tests damage data in it. It may be
+	// nil.
+	Storing func(data []byte, isStored bool)
 }
 
 // Folder is an open data directory, locked against other processes. Marker, Topology, Extent and Newest describe the
@@ -154,6 +157,7 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	}
 	folder.Log = &Log{
 		bolt: bolt, path: path, dir: config.Dir, fail: config.Fail, observe: config.Observe, writing: config.Writing,
+		storing: config.Storing,
 	}
 	folder.Log.deletion = folder.Deletion
 	folder.Snapshots.deletion = folder.Deletion

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ type Log struct {
 	fail     func(error)                 // Config.Fail
 	observe  func(time.Duration)         // Config.Observe
 	writing  func()                      // Config.Writing
+	storing  func([]byte, bool)          // Config.Storing; may be nil
 	marking  *marking                    // records the feature level of new entries in node.json
 	deletion *Deletion                   // detects that raft.db was deleted
 	raise    atomic.Pointer[loggedRaise] // the first entry that raises the feature level, or nil
@@ -101,27 +103,68 @@ func (l *Log) Contradicts(snapshot *raft.SnapshotMeta) (bool, error) {
 
 func (l *Log) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs implements raft.LogStore. The entries are durable when it returns.
+// StoreLogs implements raft.LogStore. The entries are durable when it returns. If one of them was damaged in memory,
+// it stores none, and reports ErrDamagedInMemory.
 func (l *Log) StoreLogs(entries []*raft.Log) error {
 	start := time.Now()
+	l.showToTest(entries, false)
+	l.writing()
+
 	copies := make([]raft.Log, len(entries))
 	sealed := make([]*raft.Log, len(entries))
 	for i, entry := range entries {
-		if entry.Type == raft.LogCommand {
-			if err := l.marking.raise(cluster.LevelOfEntry(entry.Data)); err != nil {
-				return l.report(err)
-			}
-		}
-		l.noteRaise(raiseIn(entry))
 		copies[i] = *entry
 		copies[i].Extensions = checksum(entry)
 		sealed[i] = &copies[i]
+		if entry.Type != raft.LogCommand {
+			continue
+		}
+
+		// The entry is checked after the new checksum is computed. In the other order, a bit that flips between the
+		// two steps would be stored under a correct checksum.
+		if err := l.CheckInMemory(entry); err != nil {
+			return l.report(err)
+		}
+		if err := l.marking.raise(cluster.LevelOfEntry(entry.Data)); err != nil {
+			return l.report(err)
+		}
+		l.noteRaise(raiseIn(entry))
 	}
-	l.writing()
+
 	err := l.bolt.StoreLogs(sealed)
 	l.deletion.stored(entries)
 	l.observe(time.Since(start))
+	l.showToTest(entries, true)
 	return l.checkWrite("raft log", err)
+}
+
+// showToTest passes entries to Config.Storing, if there is one.
+func (l *Log) showToTest(entries []*raft.Log, isStored bool) {
+	if l.storing == nil {
+		return
+	}
+	for _, entry := range entries {
+		l.storing(entry.Data, isStored)
+	}
+}
+
+// CheckInMemory returns an error that wraps ErrDamagedInMemory if the data of entry has changed since it was encoded.
+// Nodes decode every entry before they accept it, so no other server can cause that error.
+//
+// A Raft configuration has no checksum of its own, so it can only be compared with its stored copy.
+func (l *Log) CheckInMemory(entry *raft.Log) error {
+	var stored raft.Log
+	isDamaged := false
+	switch entry.Type {
+	case raft.LogCommand:
+		isDamaged = cluster.CheckEntry(entry.Data) != nil
+	case raft.LogConfiguration:
+		isDamaged = l.GetLog(entry.Index, &stored) == nil && !bytes.Equal(stored.Data, entry.Data)
+	}
+	if isDamaged {
+		return fmt.Errorf("entry %d was %w", entry.Index, ErrDamagedInMemory)
+	}
+	return nil
 }
 
 func (l *Log) DeleteRange(first, last uint64) error {

@@ -80,6 +80,13 @@ func (s *State) applyLocked(a *Applier, entry *raft.Log, mayVote bool) (applied 
 		applied, err = a.Agreement.Notes().Apply(s.machine, entry)
 		return err
 	})
+
+	// The state machine rejects a damaged entry, but that error would count as a bug. The check follows the execution,
+	// so that it also finds a bit that has flipped meanwhile. After a restart, the node applies the stored copy.
+	if damage := a.Folder.Log.CheckInMemory(entry); damage != nil {
+		a.Phase.Fail(damage)
+		return applied, cluster.ErrFailed
+	}
 	if entry.Type == raft.LogConfiguration {
 		s.configurations.applied.set(entry.Index, raft.DecodeConfiguration(entry.Data))
 	}
