@@ -37,6 +37,13 @@ const (
 	VersionDiffers ProblemCode = "version_differs" // it runs another version of DEMS or Go than the majority
 )
 
+// Problems of a node that has lost leadership, because a majority of the voters complained about it. Only a front end
+// reports them.
+const (
+	CannotLead ProblemCode = "cannot_lead" // it failed writes that the next leader carried out
+	Deposed    ProblemCode = "deposed"     // it may only have stalled, or been overloaded
+)
+
 // Problems with which a node can still count as healthy.
 const (
 	HistoryMissing   ProblemCode = "history_missing"   // it is fetching a part of the history that it lacks
@@ -108,7 +115,7 @@ func ProblemCodes() []ProblemCode {
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
 		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk, WrongClock,
 		Stuck, BrokenState, WorkFailed, CertificateEnding, CAExpiring, Restarting, CannotRestart, DataDeleted, KeysDiffer,
-		InQuarantine, WrongReads, VersionDiffers,
+		InQuarantine, WrongReads, VersionDiffers, CannotLead, Deposed,
 	}
 }
 

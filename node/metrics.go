@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 
 	"dems"
 	"dems/cluster"
@@ -79,8 +80,9 @@ func (n *Node) registerMetrics() error {
 	gauge("ring_bytes", "An older name for dems_node_recent_votes_bytes, kept for existing dashboards.", nil, recentBytes)
 	m.addHistoryMetrics(n.archive, gauge)
 	m.MustRegister(cityLogSizes(n.state.Cities, n.archive.CityLogSize))
+	ofFrontEnds := []cluster.ProblemCode{cluster.Unreachable, cluster.CutOff, cluster.CannotLead, cluster.Deposed}
 	for _, code := range cluster.ProblemCodes() {
-		if code != cluster.Unreachable && code != cluster.CutOff { // only a front end can detect these
+		if !slices.Contains(ofFrontEnds, code) { // only a front end can detect those
 			gauge("problem", "1 if the node currently has the problem with this code.", prometheus.Labels{"code": string(code)},
 				func() float64 { return oneIf(n.watch.Problems().Has(code)) })
 		}

@@ -75,7 +75,7 @@ groups:
       - alert: DemsNodeProblem
         expr: >-
           max without (instance)
-          (dems_frontend_node_problem{code=~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing|data_deleted|version_differs"}
+          (dems_frontend_node_problem{code=~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing|data_deleted|version_differs|cannot_lead"}
             unless (dems_frontend_node_problem{code="snapshots_failing"} and ignoring (code) dems_frontend_node_healthy == 0)) == 1
         labels: {severity: critical}
         annotations:
@@ -84,7 +84,7 @@ groups:
       - alert: DemsNodeProblem
         expr: >-
           max without (instance)
-          (dems_frontend_node_problem{code!~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing|data_deleted|version_differs"}) == 1
+          (dems_frontend_node_problem{code!~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing|data_deleted|version_differs|cannot_lead"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -98,6 +98,7 @@ var table = []row{
 	{cluster.DuplicateID, Degraded, duplicateID},      // a new process may overlap with the one that it replaces
 	{cluster.AccountKeyStale, Degraded, cannotSignIn}, // somebody may be replacing the token-signing key
 	{cluster.CannotJoin, Immediate, serverFaulty},
+	{cluster.CannotLead, Immediate, serverFaulty},
 	{cluster.WrongReads, Degraded, serverFaulty}, // the nodes may be about to replace it
 	{cluster.VersionDiffers, Immediate, versionsDiffer},
 	{cluster.TwoServers, Immediate, twoServers},
@@ -111,6 +112,7 @@ var table = []row{
 	{cluster.WorkFailed, Notice, ""},
 	{cluster.SlowDisk, Notice, ""},
 	{cluster.WrongClock, Notice, ""},
+	{cluster.Deposed, Notice, ""},
 }
 
 // unknown is the row of a code from a newer server. Nothing says that such a problem is harmless.

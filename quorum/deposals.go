@@ -1,0 +1,247 @@
+package quorum
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"dems/cluster"
+)
+
+const (
+	// deposalMemory is how long a deposal counts, unless it has shown that the node is faulty.
+	deposalMemory = 10 * time.Minute
+	// transferMemory replaces deposalMemory if an operator has demanded the deposal. That is no evidence of a fault, and
+	// the operator may soon want to transfer leadership back.
+	transferMemory = 10 * time.Second
+
+	// If deposing leaders cures nothing, the followers stop complaining for firstPause. The pause doubles each time, up to
+	// lastPause.
+	firstPause = time.Minute
+	lastPause  = 64 * time.Minute
+	// repeatMargin replaces FailureMargin once more leaders have been deposed than faults can explain.
+	repeatMargin = 2 * FailureMargin
+
+	// MaxDeposals limits how many deposals a node remembers and reports.
+	MaxDeposals = 64
+)
+
+// Outcome is what a deposal has shown. A later Outcome includes the earlier ones.
+type Outcome uint8
+
+// The outcomes. Their numbers are part of the protocol.
+const (
+	Uncured Outcome = iota // nothing shows that another leader does better
+	Cured                  // another leader has promptly executed the write that was overdue
+	Faulty                 // and the deposed leader had not merely stalled
+)
+
+// Deposal says that a majority has replaced a leader because of its complaints. It is no conviction: the node keeps its
+// data and its vote.
+type Deposal struct {
+	Complaint
+	Outcome Outcome
+	Age     time.Duration // servers exchange durations, because their clocks may differ
+}
+
+// LeaderReport is what a node tells other servers about the leaders that it has judged.
+type LeaderReport struct {
+	Uptime    time.Duration // of the node
+	Complaint Complaint     // its current one
+	Deposals  []Deposal     // those that still count
+}
+
+// Deposals is a server's memory of deposed leaders. It decides which nodes should not lead, and keeps a problem that
+// all nodes share from causing one election after another. The zero value is empty.
+type Deposals struct {
+	all []deposal // in the order of their terms
+}
+
+type deposal struct {
+	Complaint
+	outcome  Outcome
+	at       time.Time
+	isLifted bool // the node has since restarted, or has left the cluster
+}
+
+// counts reports whether the deposal still says something about its node.
+func (d *deposal) counts(now time.Time) bool {
+	switch {
+	case d.isLifted:
+		return false
+	case d.Charge == FailsTransfer:
+		return now.Sub(d.at) < transferMemory
+	}
+	return d.outcome == Faulty || now.Sub(d.at) < deposalMemory
+}
+
+// toleratedFaults returns how many of the voters may be faulty, but at least 1.
+func (v Voters) toleratedFaults() int { return max(1, len(v)-v.Majority()) }
+
+// Add records that the leader in complaint was deposed at the time at. It ignores a term that it already has.
+func (d *Deposals) Add(complaint Complaint, at time.Time) {
+	position, isKnown := slices.BinarySearchFunc(d.all, complaint.Against.Term, func(known deposal, term uint64) int {
+		return cmp.Compare(known.Against.Term, term)
+	})
+	if isKnown {
+		return
+	}
+	d.all = slices.Insert(d.all, position, deposal{Complaint: complaint, at: at})
+
+	if len(d.all) > MaxDeposals {
+		oldest := max(0, slices.IndexFunc(d.all, func(known deposal) bool { return !known.counts(at) }))
+		d.all = slices.Delete(d.all, oldest, oldest+1)
+	}
+}
+
+// Withdraw forgets the deposal of the leader in against, because that leader has kept its term after all.
+func (d *Deposals) Withdraw(against cluster.Suspicion) {
+	d.all = slices.DeleteFunc(d.all, func(known deposal) bool { return known.Against == against })
+}
+
+// Conclude records the outcome of the deposal of the leader in against, if there was one.
+func (d *Deposals) Conclude(against cluster.Suspicion, outcome Outcome) {
+	for i := range d.all {
+		if known := &d.all[i]; known.Against == against {
+			known.outcome = max(known.outcome, outcome)
+		}
+	}
+}
+
+// Current returns the deposals that count at now, oldest first.
+func (d *Deposals) Current(now time.Time) (current []Deposal) {
+	for i := range d.all {
+		if known := &d.all[i]; known.counts(now) {
+			current = append(current, Deposal{Complaint: known.Complaint, Outcome: known.outcome, Age: now.Sub(known.at)})
+		}
+	}
+	return current
+}
+
+// Has reports whether the node id was deposed, so that any other node should be preferred as the leader.
+func (d *Deposals) Has(id cluster.NodeID, now time.Time) bool {
+	return slices.ContainsFunc(d.Current(now), func(known Deposal) bool { return known.Against.Leader == id })
+}
+
+// Bars reports whether a voter should refuse the node id its vote. That holds only for the last few deposed leaders,
+// as many as may be faulty. After a problem that all nodes share, no candidate would otherwise be left.
+func (d *Deposals) Bars(id cluster.NodeID, voters Voters, now time.Time) bool {
+	current := d.Current(now)
+	newest := current[max(0, len(current)-voters.toleratedFaults()):]
+	return slices.ContainsFunc(newest, func(known Deposal) bool { return known.Against.Leader == id })
+}
+
+// Permits reports whether a follower may complain about charge, which rests on delay.
+func (d *Deposals) Permits(charge Charge, delay Delay, voters Voters, now time.Time) bool {
+	recent := 0
+	for _, known := range d.Current(now) {
+		if known.Charge != FailsTransfer && known.Age < deposalMemory {
+			recent++
+		}
+	}
+
+	switch {
+	case charge == NoCharge:
+		return false
+	case charge == FailsTransfer:
+		return true
+	case now.Before(d.pausedUntil(voters)):
+		return false
+	case recent == 0:
+		return true
+	case recent < voters.toleratedFaults() && !delay.IsStrained: // a large cluster may have several faulty nodes in a row
+		return true
+	}
+	// Overload delays writes under every leader, and each election would only add to it. Another one is justified only
+	// if a request is about to fail.
+	return delay.Excess >= repeatMargin
+}
+
+// pausedUntil returns the end of the last pause, or the zero time if there has been none since the last cure.
+//
+// Of any series of leaders that is longer than the tolerated faults, one is correct. So once that many leaders have
+// been deposed without a cure, their successor shows that all nodes share the problem, and it stays for a while.
+func (d *Deposals) pausedUntil(voters Voters) (until time.Time) {
+	uncured, pause := 0, firstPause
+	var last time.Time // the end of the last pause, or a later deposal
+	for i := range d.all {
+		known := &d.all[i]
+		if !known.Charge.isFailure() {
+			continue
+		}
+
+		if known.outcome != Uncured || known.at.Sub(last) >= deposalMemory { // the earlier problem is over
+			uncured = 0
+			pause = firstPause
+			until = time.Time{}
+		}
+		last = known.at
+		if known.outcome != Uncured {
+			continue
+		}
+
+		uncured++
+		if uncured%voters.toleratedFaults() == 0 {
+			until = known.at.Add(pause)
+			last = until
+			pause = min(2*pause, lastPause)
+		}
+	}
+	return until
+}
+
+// Learn adopts what a majority of the voters reports, so that no faulty node can invent a deposal or its outcome. It
+// also lifts the deposals of nodes that have restarted, or are no longer voters. The reports must be from about now.
+func (d *Deposals) Learn(voters Voters, reports map[cluster.NodeID]LeaderReport, now time.Time) {
+	versions := map[cluster.Suspicion][]Deposal{} // of each deposal, at most one for each voter
+	for _, voter := range voters {
+		isSeen := map[cluster.Suspicion]bool{}
+		for _, reported := range reports[voter.Node].Deposals {
+			if !isSeen[reported.Against] {
+				isSeen[reported.Against] = true
+				versions[reported.Against] = append(versions[reported.Against], reported)
+			}
+		}
+	}
+
+	for against, all := range versions {
+		if len(all) < voters.Majority() {
+			continue
+		}
+		// Both choices take the value that a majority has reached, so at least one correct voter has.
+		slices.SortStableFunc(all, func(a, b Deposal) int { return cmp.Compare(a.Age, b.Age) })
+		confirmed := all[voters.Majority()-1]
+		d.Add(confirmed.Complaint, now.Add(-confirmed.Age))
+
+		slices.SortFunc(all, func(a, b Deposal) int { return cmp.Compare(b.Outcome, a.Outcome) })
+		d.Conclude(against, all[voters.Majority()-1].Outcome)
+	}
+
+	for i := range d.all {
+		known := &d.all[i]
+		report, hasReported := reports[known.Against.Leader]
+		hasRestarted := hasReported && report.Uptime < now.Sub(known.at)
+		if hasRestarted || !voters.Has(known.Against.Leader) {
+			known.isLifted = true
+		}
+	}
+}
+
+// Problems returns the problem that the deposals of the node id amount to, if any.
+func (d *Deposals) Problems(id cluster.NodeID, now time.Time) (problems []cluster.Problem) {
+	for _, known := range d.Current(now) {
+		switch {
+		case known.Against.Leader != id:
+		case known.Outcome == Faulty:
+			return []cluster.Problem{cluster.Problemf(cluster.CannotLead, "It lost leadership in term %d, because %s. "+
+				"The next leader succeeded, so this node is faulty, and leads only if no other node can. Keep its log for a "+
+				"bug report, and restart it. If the problem returns, check its hardware and its DEMS binary.",
+				known.Against.Term, known.Charge)}
+		default:
+			problems = []cluster.Problem{cluster.Problemf(cluster.Deposed, "It lost leadership in term %d, because %s. "+
+				"It may only have stalled or been overloaded. If this happens often, check its machine.",
+				known.Against.Term, known.Charge)}
+		}
+	}
+	return problems
+}
