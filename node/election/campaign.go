@@ -29,7 +29,8 @@ const (
 // election replaces a leader that is gone, without waiting for Raft's timers:
 //
 //  1. A front end, or a leader that cannot write, tells the nodes that it suspects the leader.
-//  2. Each node probes the leader itself. If the probe fails, it asks the other voters, which do the same.
+//  2. Each node probes the leader itself. If the probe fails, it asks the other voters, which do the same. A node that
+//     is deposing the leader (see depose.go) needs no probe.
 //  3. If a majority of all voters agrees, the preferred candidate campaigns immediately. That is normally the one with
 //     the newest log; see quorum.Succession.
 //
@@ -65,35 +66,47 @@ func (m *Member) Suspect(ctx context.Context, s cluster.Suspicion) (cluster.Opin
 		return cluster.Opinion{Agrees: !leads, Term: e.raft.CurrentTerm()}, nil
 	}
 	if e.detector.observe() == s {
-		select { // settleSuspicions acts on it, even if the caller stops waiting
-		case e.detector.suspicions <- s:
-		default: // one is already queued, and there is only one leader to suspect
-		}
+		e.detector.suspect(s)
 	}
 	return e.opinion(ctx, s)
 }
 
-// opinion probes the leader that s suspects, and returns what this node has found. It disagrees immediately if this
-// node follows another leader or knows a newer term.
+// opinion returns whether this node finds that the leader in s is gone. It disagrees immediately if this node follows
+// another leader or knows a newer term.
 func (e *election) opinion(ctx context.Context, s cluster.Suspicion) (cluster.Opinion, error) {
 	if e.follows(s) {
-		p := e.detector.join(s)
-		select {
-		case <-p.decided:
-		case <-ctx.Done():
-			return cluster.Opinion{}, ctx.Err()
-		case <-e.config.Work.Done():
+		isGone, err := e.isGone(ctx, s)
+		if err != nil {
+			return cluster.Opinion{}, err
 		}
-		if e.config.Work.Err() != nil { // the probe may have failed only because this node is stopping
-			return cluster.Opinion{}, cluster.ErrStopping
-		}
-		if p.gone && p.of == s && e.follows(s) {
+
+		if isGone && e.follows(s) {
 			opinion := lastEntry(e.raft)
-			opinion.Agrees, opinion.Term = true, s.Term
+			opinion.Agrees = true
+			opinion.Term = s.Term
 			return opinion, nil
 		}
 	}
 	return cluster.Opinion{Term: e.patience.entering.Load()}, nil
+}
+
+// isGone reports whether the leader in s is being deposed, or fails a probe.
+func (e *election) isGone(ctx context.Context, s cluster.Suspicion) (bool, error) {
+	if e.transport.rejection.rejects(s.Term) {
+		return true, nil
+	}
+
+	p := e.detector.join(s)
+	select {
+	case <-p.decided:
+	case <-ctx.Done():
+		return false, ctx.Err()
+	case <-e.config.Work.Done():
+	}
+	if e.config.Work.Err() != nil { // the probe may have failed only because this node is stopping
+		return false, cluster.ErrStopping
+	}
+	return p.gone && p.of == s, nil
 }
 
 // follows reports whether this node is in the term of s, and its last known leader is the one that s suspects. A node
@@ -133,8 +146,8 @@ func (e *election) settleSuspicions() {
 			succession.Answered()
 			continue // no pause is needed, because no peer was asked
 		}
-		agreeing := e.agree(ctx, s, own)
-		if agreeing != nil && succession.Next(s, agreeing, e.config.IsConvicted, time.Now()) {
+		agreeing := e.withoutBarred(e.agree(ctx, s, own))
+		if agreeing != nil && succession.Next(s, agreeing, e.config.isAvoided, time.Now()) {
 			e.replaceSilent(ctx, s)
 		}
 		wait.For(ctx, agreementPause)

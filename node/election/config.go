@@ -34,6 +34,7 @@ type Config struct {
 	Guard     Guard           // may be nil
 	IsDiskLow func() bool     // reports whether the disk is nearly full; may be nil
 	Executor  Executor        // may be nil
+	Judge     Judge           // may be nil
 
 	Applied     wait.Signal                                   // is set whenever this node has applied entries
 	IsConvicted func(cluster.NodeID) bool                     // convicted nodes are avoided as candidates

@@ -80,6 +80,14 @@ func (d *failureDetector) observe() cluster.Suspicion {
 	return d.observed
 }
 
+// suspect has settleSuspicions act on s, a suspicion of the observed leader.
+func (d *failureDetector) suspect(s cluster.Suspicion) {
+	select {
+	case d.suspicions <- s:
+	default: // one is already queued, and there is only one leader to suspect
+	}
+}
+
 // join returns the running probe if it is for target, and otherwise requests and returns the next probe.
 func (d *failureDetector) join(target cluster.Suspicion) *probe {
 	d.mu.Lock()

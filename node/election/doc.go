@@ -51,6 +51,7 @@
 //   - compaction.go, compaction_sizes.go, compaction_retention.go: bound the log by bytes as well as entries.
 //   - snapshot_schedule.go: members take their snapshots at different times.
 //
+// depose.go replaces a leader about which a majority complains, and effort.go measures what a follower allows it.
 // guard.go lets the node protect committed entries from peers whose disks were rolled back. tolerance.go lengthens the
 // timeouts for machines that pause.
 //
@@ -75,7 +76,7 @@
 //     with the old library.
 //  5. Read the library's changes to the functions that the corrections list. Check the assumptions of
 //     early_commit.go, announcer.go, inbox.settle and replicationPipeline.AppendEntries. Also check the errors in
-//     errors.go, the keys of Raft.Stats in campaign.go, the names in disk.go and snapshot_files.go, the messages in
+//     errors.go, the keys of Raft.Stats in campaign.go and effort.go, the names in disk.go and snapshot_files.go, the messages in
 //     logger.go, the order of Member.Stop, snapshotSink in package storage, and package rollback.
 //  6. Run "make test-simulation" and, as root, "make planted". Then update TestLibraryVersions in test/structure,
 //     which fails until you do.

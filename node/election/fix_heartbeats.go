@@ -1,6 +1,10 @@
 package election
 
-import "github.com/hashicorp/raft"
+import (
+	"cmp"
+
+	"github.com/hashicorp/raft"
+)
 
 // Correction: heartbeats pass through Raft's main loop, so that only one goroutine changes the term.
 //
@@ -25,7 +29,7 @@ func (t *raftTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 // the leader's lease expire.
 func (t *raftTransport) answerHeartbeats(currentTerm func() uint64) {
 	t.NetworkTransport.SetHeartbeatHandler(func(message raft.RPC) {
-		if err := t.guard.apart(); err != nil {
+		if err := cmp.Or(t.guard.apart(), t.rejection.check(message.Command)); err != nil {
 			message.Respond(nil, err)
 			return
 		}

@@ -13,11 +13,13 @@ import (
 // inbox passes the messages of peers to Raft, one at a time, and applies the corrections for incoming messages.
 // Only the goroutine of raftTransport.relay uses it.
 type inbox struct {
+	config   *Config
 	raft     *raft.Raft
 	log      raft.LogStore
 	messages chan<- raft.RPC // unbuffered, so a send returns only after Raft has finished the previous message
 	stopped  <-chan struct{} // closed when Raft has stopped
 	guard    guarding
+	deposing *rejection
 	early    *earlyCommit
 	patience *patience
 	readers  *sync.WaitGroup // the goroutines of discard
@@ -30,6 +32,10 @@ func (in *inbox) deliver(message raft.RPC) {
 		return
 	}
 
+	if err := in.deposing.check(message.Command); err != nil { // before the entries could be committed early
+		in.discard(message, nil, err)
+		return
+	}
 	if err := in.guard.check(message.Command, in.raft); err != nil {
 		in.discard(message, nil, err)
 		return
@@ -46,6 +52,7 @@ func (in *inbox) deliver(message raft.RPC) {
 
 	case *raft.RequestVoteRequest:
 		in.admitCandidate(&request.RPCHeader, request.LastLogTerm, request.LastLogIndex)
+		in.refuseBarred(&request.RPCHeader, &request.LastLogTerm, &request.LastLogIndex)
 
 	case *raft.RequestPreVoteRequest:
 		in.settle() // Raft may be writing a vote, which awaitsOther has to know about
@@ -55,6 +62,7 @@ func (in *inbox) deliver(message raft.RPC) {
 		}
 
 		in.admitCandidate(&request.RPCHeader, request.LastLogTerm, request.LastLogIndex)
+		in.refuseBarred(&request.RPCHeader, &request.LastLogTerm, &request.LastLogIndex)
 		in.forgetStaleLeader()
 	}
 

@@ -69,6 +69,16 @@ func (w *watchdog) slowest() time.Duration {
 	return w.pace.recent.slowest()
 }
 
+// slowestOrRunning is like slowest, but includes the write that is running.
+func (w *watchdog) slowestOrRunning() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.writing == 0 {
+		return w.pace.recent.slowest()
+	}
+	return max(w.pace.recent.slowest(), time.Since(w.since))
+}
+
 // slowDisk returns the median duration of the recent writes if the disk is slow, and otherwise 0.
 func (w *watchdog) slowDisk() time.Duration {
 	w.mu.Lock()

@@ -1,0 +1,79 @@
+package election
+
+import (
+	"sync"
+	"time"
+
+	"dems/quorum"
+
+	"github.com/hashicorp/raft"
+)
+
+const (
+	// An execution is remembered for executionMemory times its duration, because the leader may need that much longer for
+	// the same entries. It is remembered for at least minExecutionMemory, so that callers of Effort don't miss it.
+	executionMemory    = 3
+	minExecutionMemory = 100 * time.Millisecond
+)
+
+// Effort returns how long this node's disk and state machine take, and whether it has a backlog.
+func (m *Member) Effort() quorum.Effort {
+	isStuck := m.config.Executor != nil && m.config.Executor.Stuck() != nil // it skips the entries, so none are queued
+	return quorum.Effort{
+		Disk:         m.watchdog.slowestOrRunning(),
+		Execution:    m.executions.slowest(),
+		IsBacklogged: isStuck || m.raft.Stats()["fsm_pending"] != "0",
+	}
+}
+
+// executions measures how long the state machine takes for entries. It is safe for concurrent use.
+type executions struct {
+	mu      sync.Mutex
+	running time.Time     // when the running execution began; zero if there is none
+	longest time.Duration // of the executions that are remembered
+	until   time.Time     // when that one is forgotten
+}
+
+func (e *executions) begin() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.running = time.Now()
+}
+
+func (e *executions) end() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	now := time.Now()
+	if took := now.Sub(e.running); took >= e.longest || now.After(e.until) {
+		e.longest = took
+		e.until = now.Add(max(executionMemory*took, minExecutionMemory))
+	}
+	e.running = time.Time{}
+}
+
+// slowest returns the duration of the longest execution that is running or remembered.
+func (e *executions) slowest() (took time.Duration) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	if !e.running.IsZero() {
+		took = time.Since(e.running)
+	}
+	if time.Now().Before(e.until) {
+		took = max(took, e.longest)
+	}
+	return took
+}
+
+// timedMachine is a state machine whose executions are measured.
+type timedMachine struct {
+	raft.BatchingFSM
+	executions *executions
+}
+
+func (m timedMachine) ApplyBatch(entries []*raft.Log) []any {
+	m.executions.begin()
+	defer m.executions.end()
+	return m.BatchingFSM.ApplyBatch(entries)
+}
