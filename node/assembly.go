@@ -27,6 +27,7 @@ import (
 	"dems/node/internal/rollback"
 	"dems/node/internal/slots"
 	"dems/node/internal/state"
+	"dems/node/internal/stopwatch"
 	"dems/node/internal/votes"
 	"dems/node/repair"
 	"dems/node/storage"
@@ -84,10 +85,14 @@ func (n *Node) openState(self repair.Node) (err error) {
 
 	n.clock = clock.New(clock.Config{Self: config.ID, Own: config.Now, Read: n.peers.TimeOf, Logger: config.Logger})
 	n.state = state.New(node, config.Cities, marker.Backup, phase, bugs.NewWatch(config.Logger))
+	n.judge = stopwatch.New(stopwatch.Config{
+		Self: config.ID, Tolerance: config.PauseTolerance, Logger: config.Logger, Work: phase.Work, Raft: n.raft,
+		Clock: n.clock, Peers: n.peers, State: n.state, Lies: config.Complains,
+	})
 	n.manager = repair.New(repair.Config{
 		ID: config.ID, Incarnation: node.Number, Node: self, Directory: n.peers, Logger: config.Logger,
 		Work: phase.Work, Clock: n.clock, Failpoint: config.Failpoint, OwnLog: n.folder.Deletion,
-		ToleratesPauses: config.PauseTolerance > 0,
+		ProposeToLeader: n.judge.ProposeVerdict, ToleratesPauses: config.PauseTolerance > 0,
 	})
 
 	// committed is a file beside the Raft log that says which entries the node knows to be committed. The guard
@@ -120,6 +125,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 		Faults:         faults.New(config.EnableFaults, n.state.Corrupt, config.Endpoint),
 		MembersChanged: n.manager.MembersChanged, KeepTopology: n.peers.Keep, Revoked: config.revoke,
 		Confirm: n.manager.Confirm, Record: record, Crashes: n.crashes, Before: config.Applying,
+		Executed: n.judge.Executed,
 	}
 	// Tests and failure drills can simulate a bug in the middle of a command; see Hooks.Halfway.
 	if config.Halfway != nil {
@@ -159,10 +165,10 @@ func (n *Node) assembleOrdering() *ordering.Orderer {
 		Flags: n.config.flags(), Backup: n.folder.Marker.Backup, Logger: n.config.Logger, Phase: n.phase, Raft: n.raft,
 		State: n.state,
 	}
-	n.timekeeper = &ordering.Timekeeper{Raft: n.raft, Clock: n.clock, State: n.state}
+	n.timekeeper = &ordering.Timekeeper{Raft: n.raft, Clock: n.clock, State: n.state, Before: n.config.Proposing}
 	return &ordering.Orderer{
 		Raft: n.raft, Clock: n.clock, Time: n.timekeeper, Peers: n.peers, State: n.state,
-		AwaitFounders:   n.founders.Await,
+		AwaitFounders: n.founders.Await, MissesIndex: n.judge.TimeLeaderIndex,
 		LacksDurability: func() bool { return n.folder.Deletion.IsDeleted() || n.manager.LacksIntactMajority() },
 	}
 }
@@ -178,7 +184,9 @@ func (n *Node) assembleReads() *reads.Server {
 
 // assembleChanges creates the components that carry out operators' changes to the cluster, and transfer leadership.
 func (n *Node) assembleChanges(orderer *ordering.Orderer) {
-	n.followers = &handover.Followers{Self: n.config.ID, Raft: n.raft, Peers: n.peers, State: n.state}
+	n.followers = &handover.Followers{
+		Self: n.config.ID, Raft: n.raft, Peers: n.peers, State: n.state, IsDeposed: n.judge.IsDeposed,
+	}
 	n.changer = &changes.Changer{
 		Flags: n.config.flags(), Logger: n.config.Logger, Turn: changes.NewTurn(), Folder: n.folder, Raft: n.raft,
 		Clock: n.clock, State: n.state, Peers: n.peers, Log: orderer, Manager: n.manager,
@@ -271,7 +279,7 @@ func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver,
 	n.gate = &gate.Gate{
 		Public: n.calls, Peer: histories, Self: config.ID, Node: guardedCalls{n.calls, saver, log}, Proposals: proposals,
 		Authority: authority, Faults: n.applier.Faults, Raft: n.raft, Peers: n.peers, ReplaceFor: n.changer.ReplaceFor,
-		Deletion: n.folder.Deletion,
+		Deletion: n.folder.Deletion, Judge: n.judge, CheckSuccessor: n.followers.CheckSuccessor,
 	}
 	n.gate.RememberFrontEnds(config.DataDir, config.Logger)
 }

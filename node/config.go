@@ -93,6 +93,12 @@ type Hooks struct {
 	LoadZone func(name string) (*time.Location, error)
 	// Failpoint is called at each step of a replacement with the step's name. It may block, and may be nil.
 	Failpoint func(step string)
+	// Proposing is called on the leader before it appends an entry. To simulate a faulty leader, it may block until ctx
+	// ends, or return an error, which rejects the entry. It may be nil.
+	Proposing func(ctx context.Context, entry []byte) error
+	// Complains makes the node tell its peers that it complains about its leader, for as long as it returns true. It may
+	// be nil.
+	Complains func() bool
 	// Applying is called before each entry is applied. To simulate a state machine that hangs, it may block until ctx
 	// ends. It may be nil.
 	Applying func(ctx context.Context, index uint64)

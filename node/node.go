@@ -28,6 +28,7 @@ import (
 	"dems/node/internal/rollback"
 	"dems/node/internal/slots"
 	"dems/node/internal/state"
+	"dems/node/internal/stopwatch"
 	"dems/node/repair"
 	"dems/node/storage"
 )
@@ -50,6 +51,7 @@ type Node struct {
 	peers   *directory.Directory // the other nodes and their addresses
 	clock   *clock.Clock         // the time according to a majority of the nodes
 	state   *state.State         // the state machine
+	judge   *stopwatch.Judge     // times the leader, and deposes it
 	manager *repair.Manager      // judges and replaces nodes
 	guard   *rollback.Guard      // detects data directories that were rolled back
 	crashes *bugs.CrashWatch     // nil unless Config.RecordCrashes is set

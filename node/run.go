@@ -185,8 +185,10 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	if err := n.startRaft(); err != nil {
 		return err
 	}
-	// The manager judges and replaces nodes. The guard and Committed detect data directories that were rolled back.
+	// The manager judges and replaces wrong nodes, and the judge deposes a leader that fails writes. The guard and
+	// Committed detect data directories that were rolled back.
 	n.manager.Start(background)
+	background.Go(n.judge.Run)
 	background.Go(func() { n.gate.Checker.Run(n.phase.Work) })
 	background.Go(n.guard.Run)
 	background.Go(func() { n.applier.Committed.Run(n.phase.Ended, n.config.Logger) })
@@ -233,11 +235,20 @@ func (n *Node) startRaft() error {
 			roster := quorum.Roster{MemberStatuses: summary.MemberStatuses, Members: summary.Configuration.Members}
 			return roster.IsConvicted(id)
 		},
-		Leads: n.manager.NoteLeader, Replaces: n.manager.NoteSilentLeader, IsDiskLow: n.disk.IsLow,
-		Executor: executor{n.applier, n.peers},
+		Leads: n.manager.NoteLeader, Replaces: n.noteReplacedLeader, IsDiskLow: n.disk.IsLow,
+		Executor: executor{n.applier, n.peers}, Judge: n.judge,
 	}, n.applier, n.folder.Log, n.folder.Snapshots, streams)
 	n.raft.Started(member)
 	return err
+}
+
+// noteReplacedLeader records why this node has taken over from who, the leader of term.
+func (n *Node) noteReplacedLeader(who cluster.Incarnation, term uint64) {
+	if charge := n.judge.ChargeAgainst(term); charge != quorum.NoCharge {
+		n.manager.NoteDeposedLeader(who, term, charge)
+		return
+	}
+	n.manager.NoteSilentLeader(who, term)
 }
 
 // handOver transfers leadership before a shutdown, so that clients don't have to wait for an election. A node that has

@@ -198,6 +198,11 @@ func (m *Manager) NoteSilentLeader(who cluster.Incarnation, term uint64) {
 	m.noteChange(who, cluster.SuspicionIncident, fmt.Sprintf("did not answer a majority while it led in term %d", term))
 }
 
+// NoteDeposedLeader is like NoteSilentLeader, for a leader about which a majority has complained because of charge.
+func (m *Manager) NoteDeposedLeader(who cluster.Incarnation, term uint64, charge quorum.Charge) {
+	m.noteChange(who, cluster.SuspicionIncident, fmt.Sprintf("was deposed in term %d, because %s", term, charge))
+}
+
 // NoteLeader notes that this node has become the leader of term. It first compares its clock with those of the peers,
 // because the leader's time goes into log entries.
 func (m *Manager) NoteLeader(term uint64) {

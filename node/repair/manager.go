@@ -62,6 +62,10 @@ type Config struct {
 	Failpoint   func(step string) // is called at each of Steps; may be nil
 	OwnLog      OwnLog            // if nil, the manager doesn't check for deleted Raft logs
 
+	// ProposeToLeader sends a verdict of this node to another node that leads, and makes sure that it is recorded. If it
+	// is nil, the manager calls that node itself.
+	ProposeToLeader func(ctx context.Context, entry []byte) error
+
 	// ToleratesPauses is set if the election timeout is longer than the default.
 	ToleratesPauses bool
 }

@@ -92,7 +92,7 @@ func (m *Manager) poll(ctx context.Context) (statuses map[cluster.NodeID]cluster
 	return statuses, failures
 }
 
-// propose sends entry, which is a verdict, to the leader once. If the state machine rejects the entry, the error is a
+// propose sends entry, which is a verdict, to the leader. If the state machine rejects the entry, the error is a
 // cluster.BadRequest. After any other error, the entry may or may not be in the log.
 func (m *Manager) propose(ctx context.Context, entry cluster.Entry) error {
 	leader := m.peer(m.config.Node.Leader())
@@ -101,7 +101,11 @@ func (m *Manager) propose(ctx context.Context, entry cluster.Entry) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	_, err := leader.Propose(ctx, cluster.AppendEntry(nil, &entry))
+	encoded := cluster.AppendEntry(nil, &entry)
+	if m.config.ProposeToLeader != nil && !m.config.Node.IsLeader() {
+		return m.config.ProposeToLeader(ctx, encoded)
+	}
+	_, err := leader.Propose(ctx, encoded)
 	return err
 }
 

@@ -27,6 +27,7 @@ type Server interface {
 	cluster.StateSaver
 	lineage.Peer
 	ReadChecker
+	LeaderJudge
 	ResultsAwaiter
 	Auditor
 	Witness
@@ -113,6 +114,7 @@ func Complete(r cluster.Replica) Full {
 		StateSaver:     ability[cluster.StateSaver](r),
 		Peer:           ability[lineage.Peer](r),
 		ReadChecker:    ability[ReadChecker](r),
+		LeaderJudge:    ability[LeaderJudge](r),
 		ResultsAwaiter: ability[ResultsAwaiter](r),
 		Auditor:        ability[Auditor](r),
 		Witness:        ability[Witness](r),
@@ -141,6 +143,7 @@ type completed struct {
 	cluster.StateSaver
 	lineage.Peer
 	ReadChecker
+	LeaderJudge
 	ResultsAwaiter
 	Auditor
 	Witness

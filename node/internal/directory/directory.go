@@ -78,6 +78,14 @@ func (d *Directory) client(id cluster.NodeID) *transport.Replica {
 	return d.replicas[id]
 }
 
+// RoundTrip returns the network's round-trip time to peer id, or 0 if it is unknown. It never blocks.
+func (d *Directory) RoundTrip(id cluster.NodeID) (roundTrip time.Duration) {
+	if client := d.client(id); client != nil {
+		roundTrip, _ = client.RoundTrip()
+	}
+	return roundTrip
+}
+
 // TimeOf asks peer id for the time on its clock.
 func (d *Directory) TimeOf(ctx context.Context, id cluster.NodeID) (time.Time, error) {
 	status, err := d.StatusAt(ctx, id, "")

@@ -13,6 +13,7 @@ import (
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/readcheck"
 	"dems/node/internal/state"
+	"dems/node/internal/stopwatch"
 	"dems/transport"
 )
 
@@ -33,6 +34,7 @@ type Gate struct {
 	Faults    *faults.Faults
 	Checker   *readcheck.Checker
 	Sampler   *readcheck.Sampler
+	Judge     *stopwatch.Judge
 	Deletion  Deletion
 	Raft      *lifecycle.Raft
 	Peers     interface {
@@ -40,6 +42,8 @@ type Gate struct {
 	}
 	// ReplaceFor starts the replacement of node id, and records that by has requested it.
 	ReplaceFor func(ctx context.Context, id cluster.NodeID, by string) error
+	// CheckSuccessor returns why node id is not fit to lead, or nil. "" stands for this node.
+	CheckSuccessor func(ctx context.Context, id cluster.NodeID) error
 
 	board board
 }

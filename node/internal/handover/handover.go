@@ -6,6 +6,7 @@
 package handover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,10 @@ const (
 	reliefPause = 10 * time.Second
 )
 
-var errSilent = errors.New("it does not respond to the leader")
+var (
+	errSilent  = errors.New("it does not respond to the leader")
+	errNoVoter = errors.New("it is not a voting member of the cluster")
+)
 
 // Followers checks the other voters on behalf of the leader. Its methods are safe for concurrent use.
 type Followers struct {
@@ -48,6 +52,7 @@ type Followers struct {
 		Voters() quorum.Voters
 		Roster() quorum.Roster
 	}
+	IsDeposed func(id cluster.NodeID) bool // see election.Judge
 }
 
 // awaitFollowing waits until voter has applied every entry that this node has applied so far. After a timeout, it
@@ -152,26 +157,18 @@ func (f *Followers) transfer(ctx context.Context, member *election.Member, to cl
 	return member.Transfer(ctx, successor)
 }
 
-// FindSuccessor returns the first voter that proves suitable as the next leader: it is keeping up, and is neither
-// convicted nor being removed. If wanted is not "", only that node is considered.
+// FindSuccessor returns the first other voter that proves fit to be the next leader; see checkFit. If wanted is not "",
+// only that node is considered.
 func (f *Followers) FindSuccessor(ctx context.Context, wanted cluster.NodeID) (cluster.NodeID, error) {
 	roster := f.State.Roster()
 	voters := besides(quorum.VotersOf(roster.Members), f.Self)
 	reason := errors.New("the cluster has no other voting member")
 	if wanted != "" {
 		voters = slices.DeleteFunc(voters, func(voter cluster.Incarnation) bool { return voter.Node != wanted })
-		reason = errors.New("it is not a voting member of the cluster")
+		reason = errNoVoter
 	}
 
-	check := func(ctx context.Context, voter cluster.Incarnation) error {
-		switch {
-		case roster.IsConvicted(voter.Node):
-			return errors.New("it is due to be replaced, and would give up leadership immediately")
-		case roster.Topology.Site(voter.Node).Phase == cluster.Leaving:
-			return errors.New("it is being removed, and would give up leadership immediately")
-		}
-		return f.awaitFollowing(ctx, voter)
-	}
+	check := func(ctx context.Context, voter cluster.Incarnation) error { return f.checkFit(ctx, &roster, voter) }
 	for voter, err := range ask.All(ctx, voters, check) {
 		switch {
 		case err == nil:
@@ -183,6 +180,30 @@ func (f *Followers) FindSuccessor(ctx context.Context, wanted cluster.NodeID) (c
 		}
 	}
 	return "", reason
+}
+
+// checkFit returns an error unless voter is keeping up, and is not convicted, deposed or being removed.
+func (f *Followers) checkFit(ctx context.Context, roster *quorum.Roster, voter cluster.Incarnation) error {
+	switch {
+	case roster.IsConvicted(voter.Node):
+		return errors.New("it is due to be replaced, and would give up leadership immediately")
+	case roster.Topology.Site(voter.Node).Phase == cluster.Leaving:
+		return errors.New("it is being removed, and would give up leadership immediately")
+	case f.IsDeposed(voter.Node):
+		return errors.New("the other nodes have deposed it, and prefer any other leader until it restarts")
+	}
+	return f.awaitFollowing(ctx, voter)
+}
+
+// CheckSuccessor returns why node id is not fit to lead, as a follower sees it, or nil. "" stands for this node.
+func (f *Followers) CheckSuccessor(ctx context.Context, id cluster.NodeID) error {
+	roster := f.State.Roster()
+	for _, voter := range quorum.VotersOf(roster.Members) {
+		if voter.Node == cmp.Or(id, f.Self) {
+			return f.checkFit(ctx, &roster, voter)
+		}
+	}
+	return errNoVoter
 }
 
 // Transfer implements cluster.Replica. A transfer from the leader to itself succeeds without doing anything.
@@ -201,6 +222,10 @@ func (f *Followers) Transfer(ctx context.Context, to cluster.NodeID) error {
 func (f *Followers) HandOver(ctx context.Context, to cluster.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(directory.AskTimeout))
 	defer cancel()
+
+	if f.IsDeposed(to) { // the caller's choice knows nothing of deposals, and any fit successor serves its purpose
+		to = ""
+	}
 	return f.transfer(ctx, f.Raft.Member(), to)
 }
 

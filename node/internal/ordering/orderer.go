@@ -13,6 +13,7 @@ import (
 	"dems/node/internal/decoding"
 	"dems/node/internal/directory"
 	"dems/node/internal/lifecycle"
+	"dems/quorum"
 )
 
 // Orderer appends entries to the Raft log while its node is the leader. Its methods are safe for concurrent use.
@@ -28,6 +29,8 @@ type Orderer struct {
 	// LacksDurability reports whether a write might not survive a restart, because the Raft log file was deleted on
 	// this node, or on so many others that no majority has one. It does not block.
 	LacksDurability func() bool
+	// MissesIndex is called when another node leads, and is slow or fails to return the index for LeaderIndex.
+	MissesIndex func()
 }
 
 // ErrDeleted is the reason for rejecting a write, or for not acknowledging it, while LacksDurability is true.
@@ -72,9 +75,8 @@ func (o *Orderer) Order(
 	if err := member.MustLead(); err != nil {
 		return cluster.BatchReply{}, err
 	}
-	if ahead := latestTime(decoded).Sub(o.Clock.Now()); ahead > clock.MaxAhead {
-		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.BadRequest,
-			fmt.Errorf("the entry is %v ahead of the nodes' clocks: set the clocks", ahead.Round(time.Second)))
+	if err := o.checkTime(decoded, clock.MaxAhead); err != nil {
+		return cluster.BatchReply{}, err
 	}
 	if err := o.AwaitFounders(ctx, decoded.Kind); err != nil {
 		return cluster.BatchReply{}, err
@@ -94,6 +96,34 @@ func (o *Orderer) Order(
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.BadRequest, errors.New(got.Refused))
 	}
 	return cluster.BatchReply{Vote: got.Ballot.Vote, Results: got.Ballot.Results}, nil
+}
+
+// checkTime returns an error if entry is stamped already, or is more than limit ahead of the nodes' clocks.
+func (o *Orderer) checkTime(entry *cluster.Entry, limit time.Duration) error {
+	if !entry.Time.IsZero() || entry.Salt != 0 {
+		return cluster.NewReplicaError(cluster.BadRequest, errors.New("only the leader stamps entries"))
+	}
+	if ahead := latestTime(entry).Sub(o.Clock.Now()); ahead > limit {
+		return cluster.NewReplicaError(cluster.BadRequest,
+			fmt.Errorf("the entry is %v ahead of the nodes' clocks: set the clocks", ahead.Round(time.Second)))
+	}
+	return nil
+}
+
+// CheckForLeader returns an error if a correct leader might reject entry, a batch or a front end's registration. A
+// follower calls it before it expects entry to be executed. Every reason for which Order rejects an entry must be here,
+// or the followers would depose a correct leader.
+func (o *Orderer) CheckForLeader(ctx context.Context, entry *cluster.Entry) error {
+	if err := o.checkTime(entry, clock.MaxAhead-maxOwnClockLag); err != nil { // the leader's clock may be behind this one
+		return err
+	}
+	if err := o.Time.checkLevel("batch", entry.Batch.Level()); err != nil {
+		return err
+	}
+	if o.LacksDurability() && decoding.IsWrite(entry) {
+		return cluster.NewReplicaError(cluster.BadRequest, ErrDeleted)
+	}
+	return o.AwaitFounders(ctx, entry.Kind)
 }
 
 // ReadIndex implements cluster.Replica. It returns an index that covers every write that was acknowledged before the
@@ -119,8 +149,15 @@ func (o *Orderer) LeaderIndex(ctx context.Context) (uint64, error) {
 	member := o.Raft.Member()
 	ctx, cancel := context.WithTimeout(ctx, member.Patience(directory.AskTimeout))
 	defer cancel()
-	if leader := o.Peers.Peer(member.Leader()); !member.IsLeader() && leader != nil {
-		return leader.ReadIndex(ctx)
+	leader := o.Peers.Peer(member.Leader())
+	if member.IsLeader() || leader == nil {
+		return o.ReadIndex(ctx)
 	}
-	return o.ReadIndex(ctx)
+
+	late := time.AfterFunc(member.Patience(quorum.SlowMargin), o.MissesIndex)
+	index, err := leader.ReadIndex(ctx)
+	if isPrompt := late.Stop(); isPrompt && err != nil && ctx.Err() == nil {
+		o.MissesIndex()
+	}
+	return index, err
 }

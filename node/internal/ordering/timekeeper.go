@@ -2,7 +2,6 @@ package ordering
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -40,6 +39,7 @@ type Timekeeper struct {
 		NextDue() (due time.Time, found bool)
 		IsOutdated(now cluster.Time) bool
 	}
+	Before func(ctx context.Context, entry []byte) error // see node.Hooks.Proposing; may be nil
 
 	// State.NeedsTime says whether batches need a stamp, but it reflects only applied entries. An entry that is still
 	// in flight may create the first hold, after which the next batch needs a stamp too. These two fields account for
@@ -55,9 +55,6 @@ type Timekeeper struct {
 func (k *Timekeeper) propose(
 	ctx context.Context, member *election.Member, entry []byte, decoded *cluster.Entry,
 ) (*state.Response, error) {
-	if !decoded.Time.IsZero() || decoded.Salt != 0 {
-		return nil, cluster.NewReplicaError(cluster.BadRequest, errors.New("only the leader stamps entries"))
-	}
 
 	needs := decoded.Batch.Level()
 	timed := feature.Has(needs, feature.BoxOffice)
@@ -80,7 +77,7 @@ func (k *Timekeeper) propose(
 	if decoded.Kind == cluster.BatchEntry {
 		entry = k.salted(member, entry)
 	}
-	applied, err := member.Propose(ctx, entry)
+	applied, err := k.append(ctx, member, entry)
 	if err != nil {
 		if timed { // the entry may still be applied after pending has stopped counting it
 			k.settled.Store(0)
@@ -90,6 +87,16 @@ func (k *Timekeeper) propose(
 	return applied.(*state.Response), nil // the type that state.Applier returns to Raft
 }
 
+// append passes entry, which is complete, to Raft.
+func (k *Timekeeper) append(ctx context.Context, member *election.Member, entry []byte) (election.Response, error) {
+	if k.Before != nil {
+		if err := k.Before(ctx, entry); err != nil {
+			return nil, err
+		}
+	}
+	return member.Propose(ctx, entry)
+}
+
 // requireLevel returns an error if needs, the feature level of an entry, is higher than the cluster's. A follower with
 // an older binary would stop at such an entry, or interpret it differently. what describes the entry in the error.
 func (k *Timekeeper) requireLevel(ctx context.Context, member *election.Member, what string, needs cluster.Level) error {
@@ -97,6 +104,11 @@ func (k *Timekeeper) requireLevel(ctx context.Context, member *election.Member, 
 		return err
 	}
 
+	return k.checkLevel(what, needs)
+}
+
+// checkLevel is like requireLevel, but goes by the entries that this node has applied so far.
+func (k *Timekeeper) checkLevel(what string, needs cluster.Level) error {
 	if level, _ := k.State.NeedsTime(); needs > level {
 		return cluster.NewReplicaError(cluster.BadRequest,
 			fmt.Errorf("the %s needs level %d, and the cluster has level %d", what, needs, level))
@@ -199,7 +211,7 @@ func (k *Timekeeper) proposeTimeIfDue(ctx context.Context, member *election.Memb
 		return duePeriod
 	}
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: now})
-	_, err = member.Propose(ctx, k.salted(member, entry))
+	_, err = k.append(ctx, member, k.salted(member, entry))
 	if err != nil {
 		return duePeriod
 	}

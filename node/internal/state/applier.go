@@ -53,6 +53,8 @@ type Applier struct {
 	Halfway func(*dems.Command)
 	// Observe is called after each entry is applied, before any reader can see its effects. It may be nil.
 	Observe func(AppliedEntry)
+	// Executed is called with each entry and its result. It may be nil.
+	Executed func(entry []byte, applied fsm.Applied)
 	// MembersChanged is called after entries that may concern the cluster's members.
 	MembersChanged func()
 	// FrontEndRegistered is called for each registration of a front end, even while old entries are replayed. It may be
@@ -229,6 +231,10 @@ func (a *Applier) countInMetrics(entry *raft.Log, applied *fsm.Applied) {
 
 // notify tells the other parts of the node what entry has changed about the cluster.
 func (a *Applier) notify(entry *raft.Log, applied *fsm.Applied) {
+	if a.Executed != nil && entry.Type == raft.LogCommand {
+		a.Executed(entry.Data, *applied)
+	}
+
 	if applied.Topology == entry.Index { // this entry has changed the topology
 		a.followTopology()
 	}

@@ -1,0 +1,123 @@
+package stopwatch
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/peer/replica"
+	"dems/internal/program/condition"
+	"dems/internal/wait"
+	"dems/node/internal/clock"
+	"dems/node/internal/lifecycle"
+	"dems/quorum"
+)
+
+// Config connects a Judge with its node.
+type Config struct {
+	Self      cluster.NodeID
+	Tolerance time.Duration // see election.Settings.PauseTolerance
+	Logger    *slog.Logger
+	Work      context.Context // is cancelled when the node begins to stop
+	Raft      *lifecycle.Raft
+	Clock     *clock.Clock
+	Peers     interface {
+		Server(id cluster.NodeID) replica.Server
+		RoundTrip(id cluster.NodeID) time.Duration
+	}
+	State interface {
+		Voters() quorum.Voters
+		NextDue() (due time.Time, found bool)
+	}
+	Lies func() bool // see node.Hooks.Complains; may be nil
+}
+
+// Judge is a node's judge of its leaders. Its methods are safe for concurrent use.
+type Judge struct {
+	config  Config
+	started time.Time
+	wake    wait.Signal // wakes Run
+	timing  atomic.Bool // timers is not empty; spares Executed the lock
+
+	complaining condition.Condition // limits the log lines about this node's complaints
+	restrained  condition.Condition // limits those about complaints that it withholds
+
+	mu         sync.Mutex
+	hasStopped bool // Run is waiting for goroutines, so no more may start
+	goroutines sync.WaitGroup
+	timers     []*timer
+	leader     cluster.Suspicion // the leader that evidence is about
+	evidence   quorum.Complaints
+	deposing   quorum.Complaint // this node's complaint while a majority is replacing that leader
+	deposals   quorum.Deposals
+	peers      map[cluster.NodeID]*consultation
+}
+
+// New returns a judge that knows of no deposal.
+func New(config Config) *Judge {
+	return &Judge{config: config, started: time.Now(), wake: wait.NewSignal(), peers: map[cluster.NodeID]*consultation{}}
+}
+
+// Run judges the leaders until the node stops.
+func (j *Judge) Run() {
+	var expiries sync.WaitGroup
+	expiries.Go(j.watchExpiries)
+	j.complain()
+
+	j.mu.Lock()
+	j.hasStopped = true
+	j.mu.Unlock()
+	j.goroutines.Wait()
+	expiries.Wait()
+}
+
+// goLocked runs work in a goroutine that Run waits for. It reports false, and does nothing, if the node has stopped.
+func (j *Judge) goLocked(work func()) bool {
+	if !j.hasStopped {
+		j.goroutines.Go(work)
+	}
+	return !j.hasStopped
+}
+
+// evidenceLocked returns the evidence against leader. The evidence against earlier leaders is dropped.
+func (j *Judge) evidenceLocked(leader cluster.Suspicion) *quorum.Complaints {
+	switch {
+	case leader.Term > j.leader.Term:
+		j.leader = leader
+		j.evidence = quorum.Complaints{}
+	case leader != j.leader: // from a timer that has not yet noticed the end of its term
+		return new(quorum.Complaints)
+	}
+	return &j.evidence
+}
+
+// IsDeposed implements election.Judge.
+func (j *Judge) IsDeposed(id cluster.NodeID) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.deposals.Has(id, time.Now())
+}
+
+// IsBarred implements election.Judge.
+func (j *Judge) IsBarred(id cluster.NodeID) bool {
+	voters := j.config.State.Voters()
+
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.deposals.Bars(id, voters, time.Now())
+}
+
+// ChargeAgainst returns why the leader of term was deposed, or quorum.NoCharge if it wasn't.
+func (j *Judge) ChargeAgainst(term uint64) quorum.Charge {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, deposal := range j.deposals.Current(time.Now()) {
+		if deposal.Against.Term == term {
+			return deposal.Charge
+		}
+	}
+	return quorum.NoCharge
+}
