@@ -67,6 +67,7 @@ var (
 type attempt struct {
 	target  Target
 	term    uint64 // of the leader, as far as it was known
+	entry   []byte
 	started time.Time
 	stop    context.CancelFunc // cancels the call
 	reply   cluster.BatchReply
@@ -113,17 +114,21 @@ type batchRun struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 
-	state        runState
-	since        time.Time     // when the state began
-	attempt      *attempt      // the latest; nil while idle
-	ended        chan *attempt // receives each attempt when its call returns
-	timer        *time.Timer   // when to suspect the leader or, while backing off, when to propose again
-	timeout      time.Duration // starts at firstTimeout, and doubles each time it expires, to relieve a slow cluster
-	mayBeApplied int           // how many finished or abandoned attempts may be in the log, now or later
-	variants     []variant     // the oldest first
-	splitSince   time.Time     // when the vote became split or scattered; zero if it is neither
-	asking       sync.Map      // the nodes that are being asked for their results, or were just asked
-	group        sync.WaitGroup
+	started         time.Time
+	state           runState
+	since           time.Time       // when the state began
+	attempt         *attempt        // the latest; nil while idle
+	ended           chan *attempt   // receives each attempt when its call returns
+	timer           *time.Timer     // when to suspect the leader or, while backing off, when to propose again
+	timeout         time.Duration   // starts at firstTimeout, and doubles each time it expires, to relieve a slow cluster
+	mayBeApplied    int             // how many escalations, and finished or abandoned attempts, may be in the log, now or later
+	variants        []variant       // the oldest first
+	splitSince      time.Time       // when the vote became split or scattered; zero if it is neither
+	escalated       chan escalation // receives the outcome of each escalation
+	escalatedAt     time.Time       // when the batch was last escalated
+	isRejectedByAll bool            // another escalation would be pointless
+	asking          sync.Map        // the nodes that are being asked for their results, or were just asked
+	group           sync.WaitGroup
 }
 
 // newBatchRun returns the run of b. The caller calls run, and then close.
@@ -132,6 +137,7 @@ func newBatchRun(ctx context.Context, s *session, b *Batch, earlier flight, d di
 	return &batchRun{
 		session: s, proposer: s.proposer, batch: b, earlier: earlier, distance: d, ctx: ctx, cancel: cancel,
 		ended: make(chan *attempt), timer: time.NewTimer(time.Hour), timeout: firstTimeout(s.window.lastTook()),
+		started: time.Now(), escalated: make(chan escalation),
 	}
 }
 
@@ -150,7 +156,6 @@ func firstTimeout(last time.Duration) time.Duration {
 
 // run proposes the batch until it is decided, and answers its requests.
 func (r *batchRun) run() {
-	started := time.Now()
 	ticker := time.NewTicker(VoteTimeout)
 	defer ticker.Stop()
 	for {
@@ -160,7 +165,7 @@ func (r *batchRun) run() {
 		// Both kinds of decision wait for the previous batch, so that strikes are counted, and requests are requeued,
 		// in the order of the batches.
 		if count.Won {
-			r.noteMajority(time.Since(started))
+			r.noteMajority(view, time.Since(r.started))
 			r.earlier.await()
 			r.answerWhole(view, &count)
 			return
@@ -179,12 +184,15 @@ func (r *batchRun) run() {
 		if hasRequests := r.proposeIfDue(view); !hasRequests {
 			return
 		}
+		r.escalateIfDue(view)
 
 		select {
 		case <-r.batch.voted: // count again
 		case <-view.Replaced: // the leader or the voters may have changed
 		case ended := <-r.ended:
 			r.handle(ended)
+		case outcome := <-r.escalated:
+			r.handleEscalation(outcome)
 		case <-r.timer.C:
 			r.handleTimer()
 		case <-ticker.C:
@@ -249,7 +257,8 @@ func (r *batchRun) attempts() int {
 }
 
 // noteMajority records how long the batch took to get its majority.
-func (r *batchRun) noteMajority(took time.Duration) {
+func (r *batchRun) noteMajority(v *members.View, took time.Duration) {
+	r.noteRoute(v, took)
 	r.proposer.metrics.Decided.Observe(took.Seconds())
 	r.session.window.decided(took)
 	// With near nodes, the next batch starts only after this one, and may wait briefly for this batch's clients.
@@ -349,10 +358,11 @@ func (r *batchRun) propose(to Target, term uint64) {
 	}
 
 	ctx, stop := context.WithCancel(r.ctx)
-	a := &attempt{target: to, term: term, started: time.Now(), stop: stop}
+	a := &attempt{target: to, term: term, entry: entry, started: time.Now(), stop: stop}
 	r.on(submitted)
 	r.attempt = a
 	r.proposer.targets.use(to)
+	r.tryLeaderIfDue(a)
 	r.timer.Reset(r.proposer.suspector.deadline())
 	r.group.Go(func() {
 		defer stop()
@@ -409,16 +419,21 @@ func (r *batchRun) handleFailure(a *attempt) {
 		r.proposer.suspector.suspect(a.target.Leader)
 	}
 
-	// No attempt is in the log. So a caller that gives up during the pause can be told that nothing has happened.
-	if r.mayBeApplied == 0 {
-		for _, request := range r.batch.requests {
-			request.state.CompareAndSwap(isProposed, isWaiting)
-		}
-	}
-
 	r.on(failed)
+	r.releaseUnappliedRequests()
 	r.timer.Reset(members.RetryPause)
 	r.proposer.targets.refused(a.target)
+}
+
+// releaseUnappliedRequests marks the requests as waiting if no attempt can be in the log. A caller that gives up before
+// the next attempt can then be told that nothing has happened.
+func (r *batchRun) releaseUnappliedRequests() {
+	if r.attempts() > 0 {
+		return
+	}
+	for _, request := range r.batch.requests {
+		request.state.CompareAndSwap(isProposed, isWaiting)
+	}
 }
 
 // handleTimer ends the pause after a failure, or suspects a leader that takes too long.

@@ -10,11 +10,13 @@
 //     several batches are in flight (window.go).
 //   - batchRun.run (batch_run.go) proposes the batch to the leader, or to a voter that relays it (target.go), until a
 //     majority has decided it. The types runState and event list its states and transitions.
+//   - A slow batch also goes to the followers, which time the leader (escalation.go). If only their relays work, all
+//     batches take that route (bypass.go).
 //   - session.receive gets the nodes' votes, which are digests, and Batch.tally (batch.go) counts them. The results
 //     themselves come with the leader's reply, or from a follower if that is faster (earlyResultsNode).
 //   - batchRun.answerWhole (batch_answer.go) answers each request with the majority's results, and passes the votes to
 //     the judge.
 //
-// Proposer.Run forms the batches. It starts a goroutine for the votes of each node, for each proposal and, if the nodes
-// are far away, for each batch.
+// Proposer.Run forms the batches. It starts a goroutine for the votes of each node, for each proposal and escalation
+// and, if the nodes are far away, for each batch.
 package writes

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -34,7 +35,9 @@ type Proposer struct {
 	self         cluster.Registration // openSession fills in Session and Time
 	acknowledged *members.Acknowledged
 
+	workers   *work.Group
 	suspector *suspector
+	escalator escalator
 	targets   *Targets
 	queue     queue
 	watch     Watch
@@ -61,7 +64,7 @@ func NewProposer(
 	s := &suspector{members: tracker, workers: group, metrics: counts, logger: logger}
 	return &Proposer{
 		members: tracker, metrics: counts, logger: logger, judge: votes, self: self, acknowledged: acknowledged,
-		suspector: s, targets: &Targets{members: tracker, metrics: counts, suspector: s},
+		workers: group, suspector: s, targets: &Targets{members: tracker, metrics: counts, suspector: s},
 		queue: queue{filled: wait.NewSignal()}, ended: make(chan struct{}),
 	}
 }
@@ -162,19 +165,41 @@ func (p *Proposer) openSession(ctx context.Context) *session {
 	registration.Session = rand.Uint64() | 1 // never 0, which stands for no session
 	registration.Time = time.Now()
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration})
+	// Either the leader's reply or the followers' responses show that the registration was executed.
+	opening, stop := context.WithCancel(ctx)
+	var escalating sync.WaitGroup
+	escalating.Go(func() {
+		p.escalateRegistration(opening, entry)
+		stop()
+	})
+	opened := p.registerWithLeader(opening, entry)
+	stop()
+	escalating.Wait()
+	if ctx.Err() != nil {
+		return nil
+	}
+
+	p.logger.Info("this front end has opened a session with the nodes, and can send writes", "session", registration.Session)
+	return newSession(p, registration.Session, opened)
+}
+
+// registerWithLeader proposes entry, the front end's registration, until that succeeds or ctx ends. It returns the
+// target that has confirmed it, or the zero Target.
+func (p *Proposer) registerWithLeader(ctx context.Context, entry []byte) Target {
 	timeout := SessionTimeout
 	for {
 		view, ok := p.members.Await(ctx, func(v *members.View) bool { return v.HasLeader() && v.HasVoters() })
 		if !ok {
-			return nil
+			return Target{}
 		}
+
 		to := p.targets.Choose(view)
 		began := time.Now()
 		err := p.register(ctx, to, entry, timeout)
 		if err == nil {
-			p.logger.Info("this front end has opened a session with the nodes, and can send writes", "session", registration.Session)
-			return newSession(p, registration.Session, to)
+			return to
 		}
+
 		p.logger.Debug("open session", "node", to.Node.Address, "error", err)
 		if time.Since(began) >= timeout { // the disks may be slow
 			timeout = min(2*timeout, longestTimeouts*SessionTimeout)

@@ -8,7 +8,7 @@ import (
 )
 
 // Target is the node to which an entry is submitted: the leader or, while this front end does not
-// reach the leader, a voter that relays entries to it.
+// reach the leader or bypasses it, a voter that relays entries to it.
 type Target struct {
 	Leader *members.Node
 	Node   *members.Node // the leader itself, or the relay
@@ -24,6 +24,7 @@ type Targets struct {
 	metrics   *metrics.Set
 	suspector *suspector
 
+	bypass   bypass
 	turn     atomic.Uint64                // selects one of the possible relays; incremented to switch to the next
 	relaying atomic.Pointer[members.Node] // the leader to which the last batch was relayed; nil: it was not relayed
 }
@@ -31,7 +32,9 @@ type Targets struct {
 // Choose returns the target for entries to v.Leader, which must not be nil.
 func (t *Targets) Choose(v *members.View) Target {
 	chosen := Target{Leader: v.Leader, Node: v.Leader, turn: t.turn.Load()}
-	if leader := v.Leader.Peer(); leader.Answers || !leader.Polled { // nothing says that the leader is out of reach
+	leader := v.Leader.Peer()
+	isOutOfReach := leader.Polled && !leader.Answers
+	if !isOutOfReach && !t.bypass.isActive(v.Term) {
 		return chosen
 	}
 
