@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -66,6 +67,10 @@ type Prober interface {
 
 // Status asks all nodes for their status. It also returns how many voters answer and are ready.
 func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int) {
+	var deposals quorum.Deposals
+	var consulting sync.WaitGroup
+	consulting.Go(func() { deposals = c.askForDeposals(ctx) })
+
 	failures := map[*members.Node]error{}
 	for n, got := range members.All(ctx, c.Workers, c.Members.View().Distinct(), members.AskStatusAndHealth) {
 		failures[n] = got.Err
@@ -73,6 +78,8 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 			c.Members.Update(n, got.Value, nil)
 		}
 	}
+
+	consulting.Wait()
 
 	view := c.Members.View()
 	nodes := view.Distinct()
@@ -103,6 +110,7 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 			observations = append(observations, firstOfEachObserved(health.Problems, 1)...)
 		}
 		health.Problems = slices.DeleteFunc(health.Problems, isObserved)
+		health.Problems = append(health.Problems, deposals.Problems(peers[i].ID, time.Now())...)
 		status.Nodes = append(status.Nodes, c.nodeView(view, nodes[i], &peers[i], health))
 	}
 	shared = append(shared, firstOfEachObserved(observations, view.Majority())...)
@@ -130,6 +138,25 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 	status.FrontEnds = c.frontEnds(own)
 	c.restarts.addTo(&status)
 	return status, ready
+}
+
+// askForDeposals returns the deposals of leaders that a majority of the voters reports.
+func (c *Checker) askForDeposals(ctx context.Context) (deposals quorum.Deposals) {
+	ctx, cancel := context.WithTimeout(ctx, members.PollTimeout)
+	defer cancel()
+	consult := func(ctx context.Context, n *members.Node) (quorum.LeaderReport, error) {
+		return n.Replica.Consult(ctx, quorum.Complaint{})
+	}
+
+	view, asked := c.Members.View(), time.Now()
+	reports := map[cluster.NodeID]quorum.LeaderReport{}
+	for n, got := range members.All(ctx, c.Workers, view.Voters, consult) {
+		if got.Err == nil {
+			reports[n.Name()] = got.Value
+		}
+	}
+	deposals.Learn(view.Incarnations, reports, asked)
+	return deposals
 }
 
 func isTwoClusters(problem cluster.Problem) bool { return problem.Code == cluster.TwoClusters }
