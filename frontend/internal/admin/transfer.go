@@ -2,17 +2,32 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
 
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
+	"dems/internal/peer/replica"
+	"dems/internal/wait"
 	"dems/quorum"
 )
 
+const (
+	// handOverTimeout is how long the leader gets to hand over before its followers are asked to depose it.
+	handOverTimeout = 2 * time.Second
+	// deposalTimeout is how long they get to check the successor, and to elect another leader.
+	deposalTimeout = 2 * time.Second
+)
+
+var errDeposed = cluster.NewReplicaError(cluster.NotLeader, errors.New("it did not hand over, so its followers have deposed it"))
+
 // Transfer implements frontend.Cluster.Transfer.
 //
-// It does not retry a transfer that the leader has rejected, or whose outcome is unknown, because each attempt pauses
-// writes.
+// A faulty leader may be unable to hand over, so the followers are asked to depose one that doesn't. Apart from that, a
+// transfer that the leader has rejected, or whose outcome is unknown, is not retried, because each attempt pauses writes.
 func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 	var successor *members.Node // nil: any
 	if to != "" {
@@ -35,6 +50,9 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 		status, err := members.AskStatus(ctx, leader)
 		switch {
 		case err != nil:
+			if !isDone(leader) && o.depose(ctx, leader, to) {
+				asked = leader
+			}
 			return nil, err
 		case !leader.Is(status.Leader):
 			// The view is out of date. For example, the leader has just restarted, and responds as a follower.
@@ -48,8 +66,11 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 		}
 
 		asked = leader
-		err = leader.Replica.Transfer(ctx, to)
-		if err == nil {
+		isDeposed, err := o.handOverOrDepose(ctx, leader, to)
+		switch {
+		case isDeposed: // the next leader may not be the wanted one, and is then asked in turn
+			return nil, errDeposed
+		case err == nil:
 			return nil, nil
 		}
 
@@ -67,6 +88,63 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 		return err
 	}
 	return o.awaitLeader(ctx, isDone)
+}
+
+// handOverOrDepose asks leader to transfer leadership to the node to. If leader fails to, or takes too long, it turns to
+// the followers. err is the leader's error, and matters only if they have not deposed it.
+func (o *Operator) handOverOrDepose(ctx context.Context, leader *members.Node, to cluster.NodeID) (isDeposed bool, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	returned := wait.NewSignal()
+	var asking sync.WaitGroup
+	asking.Go(func() {
+		err = leader.Replica.Transfer(ctx, to)
+		close(returned)
+	})
+	defer cancel()
+
+	returned.Wait(ctx, handOverTimeout)
+	select {
+	case <-returned:
+		if err == nil || cluster.KindOf(err) == cluster.Unauthenticated {
+			return false, err
+		}
+	default:
+	}
+
+	if isDeposed = o.depose(ctx, leader, to); isDeposed {
+		cancel()
+	}
+	asking.Wait()
+	return isDeposed, err
+}
+
+// depose asks the followers of leader to elect another one, and reports whether they have. Each of them checks the
+// operator's token, and that the node to is fit to lead, so a handover that leader has rightly refused stays refused.
+func (o *Operator) depose(ctx context.Context, leader *members.Node, to cluster.NodeID) bool {
+	ctx, cancel := context.WithTimeout(ctx, deposalTimeout)
+	defer cancel()
+
+	view := o.Members.View()
+	demand := replica.Demand{Against: cluster.Suspicion{Leader: leader.Name(), Term: view.Term}, Successor: to}
+	followers := slices.DeleteFunc(slices.Clone(view.Voters), func(n *members.Node) bool { return n == leader })
+	ask := func(ctx context.Context, n *members.Node) (struct{}, error) {
+		return struct{}{}, n.Replica.Depose(ctx, demand)
+	}
+
+	complaining, open := 0, len(followers)
+	for _, got := range members.All(ctx, o.Workers, followers, ask) {
+		open--
+		if got.Err == nil {
+			complaining++
+		}
+		if complaining == view.Majority() {
+			return o.awaitLeader(ctx, func(next *members.Node) bool { return next != leader }) == nil
+		}
+		if complaining+open < view.Majority() {
+			break
+		}
+	}
+	return false
 }
 
 // checkSuccessor returns an error if successor certainly cannot take over from leader. A nil successor stands for any
