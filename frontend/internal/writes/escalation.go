@@ -84,12 +84,26 @@ func escalate(ctx context.Context, followers []*members.Node, majority int, entr
 	return outcome
 }
 
-// escalateIfDue escalates the latest attempt if the batch is slow. If the previous batch was slow, it doesn't wait for
-// that, because the followers would otherwise miss the first part of every delay.
+// isEscalationDue reports whether the batch is slow, or likely to be.
+func (r *batchRun) isEscalationDue(v *members.View) bool {
+	age, previous := time.Since(r.started), r.session.window.lastTook()
+	if max(age, previous) < quorum.SlowMargin { // the usual case, which needs no round-trip times
+		return false
+	}
+
+	slow := slowAfter(v)
+	if previous < slow {
+		return age >= slow
+	}
+	// The followers time only what follows the escalation. So while writes are slow, a batch is escalated at its start,
+	// and a later turn is left to the next batch, unless this one may have failed.
+	return age < VoteTimeout/2 || age >= max(slow, escalationPause)
+}
+
+// escalateIfDue escalates the entry of the latest attempt, if that is due.
 func (r *batchRun) escalateIfDue(v *members.View) {
 	isUnderWay := r.state == proposed || r.state == applied // so the requests are marked as proposed
-	longest := max(time.Since(r.started), r.session.window.lastTook())
-	if !isUnderWay || r.isRejectedByAll || longest < quorum.SlowMargin || longest < slowAfter(v) {
+	if !isUnderWay || r.isRejectedByAll || !r.isEscalationDue(v) {
 		return
 	}
 	followers := r.proposer.escalator.takeTurn(v)
