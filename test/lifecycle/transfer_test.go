@@ -210,3 +210,28 @@ func TestNodeThatIsNeededIsNotRevoked(t *testing.T) {
 		s.book(s.core)
 	})
 }
+
+// A mute leader responds to no call, but keeps sending heartbeats. Without writes, nothing else would replace it.
+func TestTransferGetsAwayFromAFaultyLeader(t *testing.T) {
+	for name, successorOf := range map[string]func(first, second cluster.NodeID) cluster.NodeID{
+		"to any node":           func(_, _ cluster.NodeID) cluster.NodeID { return "" },
+		"to the preferred node": func(first, _ cluster.NodeID) cluster.NodeID { return first },
+		"to the other follower": func(_, second cluster.NodeID) cluster.NodeID { return second },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWithNodes(t, 3, productionTimeouts, func(s *scenario) {
+				faulty, first, second := s.roles()
+				s.Inject(faulty, cluster.Mute)
+
+				wanted := successorOf(first, second)
+				if err := s.transfer(wanted); err != nil {
+					s.t.Fatal(err)
+				}
+				if leader := s.Status(first).Leader; leader == faulty || wanted != "" && leader != wanted {
+					s.t.Errorf("%s leads after a transfer from %s to %q", leader, faulty, wanted)
+				}
+				s.book(s.core)
+			})
+		})
+	}
+}
