@@ -25,10 +25,13 @@ const (
 	// period doubles.
 	firstPeriod = 25 * time.Millisecond
 	lastPeriod  = 800 * time.Millisecond
+	// maxMisses is how many rounds of one check may be inconclusive.
+	maxMisses = 8
 	// sampleTimeout limits a round. It allows for the export of a very large state.
 	sampleTimeout = 2 * time.Minute
-	// Once this node has its sample, the others get as long again, plus peerPatience.
-	peerPatience = time.Second
+	// Once this node has its sample, the others get as long again, plus peerPatience. It exceeds the time for which a
+	// front end waits for a node, so that a node whose results still count can also be checked.
+	peerPatience = 3 * time.Second
 )
 
 // Voter is a node that a check asks for samples.
@@ -146,8 +149,9 @@ func (c *Checker) check(ctx context.Context, who cluster.Incarnation, reads []re
 // returns the last round.
 func (c *Checker) checkRead(ctx context.Context, who cluster.Incarnation, read replica.Read) (quorum.CheckOutcome, round) {
 	wrong, rightInARow := 0, 0
-	for period := firstPeriod; period <= lastPeriod; {
-		r := c.sampleAll(ctx, who, replica.SampleRequest{Read: read, MinIndex: c.State.Applied(), Period: period})
+	period, late := firstPeriod, lateness{}
+	for misses := 0; misses < maxMisses; {
+		r := c.sampleAll(ctx, who, replica.SampleRequest{Read: read, MinIndex: c.State.Applied(), Period: period}, late)
 		wait.For(ctx, restFactor*r.took)
 
 		switch {
@@ -161,7 +165,9 @@ func (c *Checker) checkRead(ctx context.Context, who cluster.Incarnation, read r
 		case r.outcome == quorum.CheckCleared:
 			rightInARow++
 		default:
-			period *= 2
+			misses++
+			late.learn(&r, period)
+			period = min(2*period, lastPeriod)
 		}
 		if wrong == quorum.WrongReads || rightInARow == quorum.WrongReads {
 			return r.outcome, r
@@ -172,41 +178,53 @@ func (c *Checker) checkRead(ctx context.Context, who cluster.Incarnation, read r
 
 // round is the result of asking all voters for one sample.
 type round struct {
-	own, suspect *cluster.Sample // nil if missing
+	own, suspect *cluster.Sample  // nil if missing
+	all          []cluster.Sample // those that have arrived
 	outcome      quorum.CheckOutcome
 	took         time.Duration // for this node's sample
+	perEntry     time.Duration // the average time between two log entries during the round; 0 if there were none
 }
 
-// sampleAll sends request to all voters, and returns as soon as their samples show whether who is wrong.
-func (c *Checker) sampleAll(ctx context.Context, who cluster.Incarnation, request replica.SampleRequest) (r round) {
+// sampleAll sends request to all voters, and returns as soon as their samples show whether who is wrong, or can't show
+// it any more. Voters that are late get the request earlier than the others.
+func (c *Checker) sampleAll(
+	ctx context.Context, who cluster.Incarnation, request replica.SampleRequest, late lateness,
+) (r round) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 
 	voters, began := c.State.Voters(), time.Now()
 	sampleOf := func(ctx context.Context, voter cluster.Incarnation) *cluster.Sample {
+		if delay := late.delayOf(voter.Node); delay > 0 && !wait.For(ctx, delay) {
+			return nil
+		}
 		return c.sample(ctx, voter, request)
 	}
 
-	var all []cluster.Sample
 	for voter, sample := range ask.All(ctx, voters, sampleOf) {
 		switch {
 		case voter.Node == c.Self:
 			r.own = sample
-			r.took = time.Since(began)
+			r.took = time.Since(began) - late.delayOf(c.Self)
 			defer time.AfterFunc(r.took+peerPatience, cancel).Stop()
 		case voter == who:
 			r.suspect = sample
 		}
 		if sample != nil {
-			all = append(all, *sample)
+			r.all = append(r.all, *sample)
+		}
+		if r.own == nil || r.suspect == nil {
+			continue
 		}
 
-		if r.own != nil && r.suspect != nil {
-			r.outcome = quorum.CheckRead(voters, *r.own, *r.suspect, all)
-		}
-		if r.outcome != quorum.CheckInconclusive {
+		r.outcome = quorum.CheckRead(voters, *r.own, *r.suspect, r.all)
+		if r.outcome != quorum.CheckInconclusive || r.own.Index != r.suspect.Index {
 			break
 		}
+	}
+
+	if applied := c.State.Applied(); applied > request.MinIndex {
+		r.perEntry = time.Since(began) / time.Duration(applied-request.MinIndex)
 	}
 	return r
 }
