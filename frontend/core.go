@@ -15,6 +15,7 @@ import (
 	"dems/frontend/internal/backups"
 	"dems/frontend/internal/feed"
 	"dems/frontend/internal/health"
+	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/judge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/metrics"
@@ -150,7 +151,10 @@ func assemble(config Config) *Core {
 		follower: follower,
 		guard:    &guard{members: tracker, reads: asker, writes: writer},
 		sampler:  &sampler{watch: writer.Watch(), members: tracker, workers: group},
-		raftLog:  &backups.LogReader{Members: tracker, WrongRead: strikes.WrongRead, Workers: group},
+		raftLog: &backups.LogReader{
+			Members: tracker, WrongRead: strikes.WrongRead, Workers: group,
+			Sources: &hedge.Sources{Workers: group, Judge: strikes},
+		},
 		saver: &backups.Saver{
 			Members: tracker, LatestIndex: asker.LatestIndex, StrikesOf: strikes.StrikesOf,
 			Workers: group, Logger: logger,

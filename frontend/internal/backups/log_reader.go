@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
 	"dems/internal/peer/replica"
@@ -24,11 +24,11 @@ var errOtherEntries = errors.New("its entries differ from those of the other nod
 type LogReader struct {
 	Members interface{ View() *members.View }
 	Workers *work.Group
+	Sources *hedge.Sources
 	// WrongRead is called for a node that has provided other entries than the majority; see judge.Judge.WrongRead.
 	WrongRead func(voter cluster.Incarnation, read replica.Read, evidence quorum.Evidence)
 
-	// turn selects the node that is asked first. The nodes take turns, so that one that provides correct entries very
-	// slowly cannot hold the reader back.
+	// turn selects the node that is asked first. The nodes take turns, so that the entries of each are compared.
 	turn atomic.Uint64
 }
 
@@ -46,9 +46,7 @@ func (l *LogReader) Read(ctx context.Context, after uint64) (*logfile.Confirmed,
 	}
 
 	extents := newSurvey(view)
-	l.ask(ctx, extents, view.Voters, logfile.Request{After: after}, func(reply *logfile.Reply) bool {
-		return reply.Compacted <= after && after <= reply.Applied
-	})
+	l.ask(ctx, extents, view.Voters, logfile.Request{After: after}, func() certainty { return extents.ofExtent(after) })
 	if err := extents.checkMajority(); err != nil {
 		return nil, err
 	}
@@ -92,13 +90,18 @@ func (l *LogReader) continueAt(ctx context.Context, view *members.View, extents 
 	}
 
 	confirmed, err := l.fetchFromAny(ctx, view, extents, after)
-	// The nodes that claim to have the entries disagree, and the node that could decide has compacted them. No retry
-	// would ever confirm them.
+	if dems.CodeOf(err) != dems.NoMajority {
+		return confirmed, err
+	}
+
+	// The nodes that claim to have the entries disagree. If the node that could decide has compacted them, no retry would
+	// ever confirm them. That node may have been too slow for the first survey.
+	l.ask(ctx, extents, view.Voters, logfile.Request{After: after}, func() certainty { return usable })
 	lacking := extents.count(func(reply *logfile.Reply) bool { return reply.Compacted > after })
-	if dems.CodeOf(err) == dems.NoMajority && lacking > 0 && newest > after {
+	if lacking > 0 && newest > after {
 		return nothingAfter(newest), nil
 	}
-	return confirmed, err
+	return nil, err
 }
 
 // fetchFromAny asks one node after another for the entries that follow after, until a majority confirms them.
@@ -108,24 +111,28 @@ func (l *LogReader) fetchFromAny(ctx context.Context, view *members.View, extent
 	request := logfile.Request{After: after, Last: max(newest, after+1)}
 	first := l.turn.Add(1) % uint64(len(view.Voters))
 
-	code := dems.Unavailable
-	var failures []string
-	for _, n := range slices.Concat(view.Voters[first:], view.Voters[:first]) {
-		if has := extents.replies[n]; has == nil || has.Compacted > after || has.Applied < request.Last {
-			continue
+	isUnsuitable := func(n *members.Node) bool {
+		has := extents.replies[n]
+		if has == nil { // it may only have been slower than the majority
+			return !n.Peer().Answers
 		}
-
-		confirmed, err := l.fetch(ctx, view, n, request)
-		if err == nil {
-			return confirmed, nil
-		}
-		failures = append(failures, fmt.Sprintf("%s: %v", n.Name(), err))
-		if errors.Is(err, errOtherEntries) {
-			code = dems.NoMajority
-		}
+		return has.Compacted > after || has.Applied < request.Last
 	}
-	return nil, dems.Errorf(code, "No node could provide log entries that a majority confirms (%s).",
-		strings.Join(failures, "; "))
+	providers := slices.DeleteFunc(slices.Concat(view.Voters[first:], view.Voters[:first]), isUnsuitable)
+
+	question := func(ctx context.Context, n *members.Node) (*logfile.Confirmed, error) {
+		return l.fetch(ctx, view, n, request)
+	}
+	confirmed, err := hedge.Fetch(ctx, l.Sources, providers, question)
+	if err == nil {
+		return confirmed, nil
+	}
+
+	code := dems.Unavailable
+	if errors.Is(err, errOtherEntries) {
+		code = dems.NoMajority
+	}
+	return nil, dems.Errorf(code, "No node could provide log entries that a majority confirms (%v).", err)
 }
 
 // fetch gets entries from provider, and their hash from the other voters.
@@ -148,7 +155,8 @@ func (l *LogReader) fetch(ctx context.Context, view *members.View, provider *mem
 	hashes := newSurvey(view)
 	hashes.replies[provider] = &provided
 	others := slices.DeleteFunc(slices.Clone(view.Voters), func(n *members.Node) bool { return n == provider })
-	l.ask(ctx, hashes, others, logfile.Request{After: request.After, Last: provided.Last, OnlyHash: true}, agrees)
+	onlyHash := logfile.Request{After: request.After, Last: provided.Last, OnlyHash: true}
+	l.ask(ctx, hashes, others, onlyHash, func() certainty { return hashes.ofHash(agrees) })
 
 	agreeing := hashes.count(agrees)
 	right := hashes.agreed(func(reply *logfile.Reply) cluster.Digest { return reply.Hash })

@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
 	"dems/internal/peer/replica"
@@ -23,6 +24,7 @@ type logNode struct {
 	compacted, applied uint64
 	lie                func(*logfile.Reply)
 	err                error
+	hangsOnEntries     bool // it reports only the extent and the hashes of its log
 }
 
 var errSilent = errors.New("silent")
@@ -40,7 +42,7 @@ func (n logNode) Entries(ctx context.Context, request logfile.Request) (logfile.
 	if n.err != nil && n.err != errSilent {
 		return logfile.Reply{}, n.err
 	}
-	if n.err == errSilent || request.Last > n.applied {
+	if n.err == errSilent || request.Last > n.applied || n.hangsOnEntries && request.Last > 0 && !request.OnlyHash {
 		<-ctx.Done()
 		return logfile.Reply{}, ctx.Err()
 	}
@@ -61,6 +63,57 @@ func (n logNode) Entries(ctx context.Context, request logfile.Request) (logfile.
 type fixedView struct{ view members.View }
 
 func (f *fixedView) View() *members.View { return &f.view }
+
+type noLinger struct{}
+
+func (noLinger) Linger(read context.Context, _ *members.Node) (context.Context, func()) {
+	return read, func() {}
+}
+
+func readerOf(t *testing.T, nodes ...logNode) *LogReader {
+	voters := new(fixedView)
+	voters.view.Configuration.Topology.Cluster = cluster.ID{7}
+	for i, n := range nodes {
+		voters.view.Voters = append(voters.view.Voters, members.NewNode(fmt.Sprint(i), n))
+	}
+
+	workers := work.NewGroup()
+	workers.Open()
+	t.Cleanup(workers.Stop)
+	return &LogReader{
+		Members: voters, Workers: workers, Sources: &hedge.Sources{Workers: workers, Judge: noLinger{}},
+		WrongRead: func(cluster.Incarnation, replica.Read, quorum.Evidence) {},
+	}
+}
+
+func TestLogReaderDoesNotWaitForAFaultyNode(t *testing.T) {
+	correct, silent := logNode{compacted: 5, applied: 20}, logNode{err: errSilent}
+	for name, test := range map[string]struct {
+		faulty logNode
+		asked  uint64
+		within time.Duration
+	}{
+		"new entries":       {faulty: silent, asked: 10, within: 5 * time.Millisecond},
+		"nothing new":       {faulty: silent, asked: 20, within: 5 * time.Millisecond},
+		"from the oldest":   {faulty: silent, asked: 0, within: 5 * time.Millisecond},
+		"compacted entries": {faulty: silent, asked: 2, within: 2 * minorityGrace},
+		"rolled back":       {faulty: silent, asked: 30, within: 2 * minorityGrace},
+		"the provider hangs": {
+			faulty: logNode{compacted: 5, applied: 20, hangsOnEntries: true, lie: func(*logfile.Reply) {}}, // it responds first
+			asked:  10, within: 50 * time.Millisecond,
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			reader := readerOf(t, correct, correct, test.faulty)
+			for range 3 { // each is asked first once
+				began := time.Now()
+				if _, err := reader.Read(t.Context(), test.asked); err != nil || time.Since(began) > test.within {
+					t.Errorf("%s: %v after %v, want success within %v", name, err, time.Since(began), test.within)
+				}
+			}
+		})
+	}
+}
 
 // A correct node has the entries 6 to 20. If the log does not continue where the caller asks, Read returns an empty
 // range at the newest entry.
@@ -130,14 +183,7 @@ func TestLogReader(t *testing.T) {
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			voters := new(fixedView)
-			voters.view.Configuration.Topology.Cluster = cluster.ID{7}
-			for i, n := range test.nodes {
-				voters.view.Voters = append(voters.view.Voters, members.NewNode(fmt.Sprint(i), n))
-			}
-			reader := &LogReader{Members: voters, Workers: work.NewGroup()}
-			reader.WrongRead = func(cluster.Incarnation, replica.Read, quorum.Evidence) {}
-
+			reader := readerOf(t, test.nodes...)
 			want := trueEntries(test.after, test.last)
 			want.Cluster = cluster.ID{7}
 			for range test.nodes { // each is asked first once

@@ -14,9 +14,18 @@ import (
 	"dems/internal/stored/logfile"
 )
 
-// minorityGrace is how long a LogReader waits for the other voters once a majority has given useful replies. It does
-// wait, because one of that majority may be lying.
+// minorityGrace is how long a LogReader waits for the other voters if a majority has given useful replies that differ.
+// One of that majority may be lying.
 const minorityGrace = 100 * time.Millisecond
+
+// certainty says whether a survey needs more replies.
+type certainty uint8
+
+const (
+	uncertain certainty = iota // it does
+	usable                     // it has a result, but more replies may improve it
+	certain                    // more replies are not worth waiting for
+)
 
 // survey holds the voters' replies to one request.
 type survey struct {
@@ -26,9 +35,9 @@ type survey struct {
 	hasOlder bool // a voter runs a version that provides no entries
 }
 
-// ask sends request to nodes, and adds their replies to s. It returns early if a majority of the replies is useful.
+// ask sends request to nodes, and adds their replies to s. After each, it calls assess to learn whether to wait for more.
 func (l *LogReader) ask(ctx context.Context, s *survey, nodes []*members.Node, request logfile.Request,
-	isUseful func(*logfile.Reply) bool) {
+	assess func() certainty) {
 	ctx, cancel := context.WithTimeout(ctx, ConfirmTimeout)
 	defer cancel()
 
@@ -44,13 +53,50 @@ func (l *LogReader) ask(ctx context.Context, s *survey, nodes []*members.Node, r
 		}
 
 		s.replies[n] = &answer.Value
-		if grace == nil && s.count(isUseful) >= s.majority {
+		switch result := assess(); {
+		case result == certain:
+			return
+		case result == usable && grace == nil:
 			grace = time.AfterFunc(minorityGrace, cancel)
+			defer grace.Stop()
 		}
 	}
-	if grace != nil {
-		grace.Stop()
+}
+
+// ofExtent assesses replies that say which entries the voters have. The reader wants those that follow the index after,
+// or the oldest if that is 0.
+func (s *survey) ofExtent(after uint64) certainty {
+	continues := func(reply *logfile.Reply) bool {
+		return after == 0 || reply.Compacted <= after && after <= reply.Applied
 	}
+	if s.count(continues) < s.majority {
+		if s.count(func(reply *logfile.Reply) bool { return reply.Compacted > after }) >= s.majority ||
+			s.count(func(reply *logfile.Reply) bool { return reply.Applied < after }) >= s.majority {
+			return usable // the log has a gap there, or was rolled back
+		}
+		return uncertain
+	}
+
+	// While entries are arriving, the voters are never at the same index. But a liar must not slow the reader to a crawl,
+	// so the majority has to admit to at least half of the new entries that any voter claims.
+	compacted, applied := s.extent()
+	claimsMore := func(reply *logfile.Reply) bool { return reply.Applied > applied+(applied-after) }
+	hasOlderEntries := func(reply *logfile.Reply) bool { return after == 0 && reply.Compacted < compacted }
+	if s.count(claimsMore) > 0 || s.count(hasOlderEntries) > 0 || applied == after && !s.hasMajorityFor(previousOf) {
+		return usable
+	}
+	return certain
+}
+
+// ofHash assesses replies to a request for the hash of some entries. agrees reports whether a reply confirms them.
+func (s *survey) ofHash(agrees func(*logfile.Reply) bool) certainty {
+	switch {
+	case s.count(agrees) < s.majority:
+		return uncertain
+	case s.hasMajorityFor(previousOf) && s.hasMajorityFor(stateOf):
+		return certain
+	}
+	return usable
 }
 
 func newSurvey(view *members.View) *survey {
@@ -92,12 +138,23 @@ func (s *survey) extent() (compacted, applied uint64) {
 
 // agreed returns the digest that a majority of the replies has in field, or zero.
 func (s *survey) agreed(field func(*logfile.Reply) cluster.Digest) cluster.Digest {
+	digest, _ := s.findMajority(field)
+	return digest
+}
+
+// hasMajorityFor reports whether a majority of the replies has the same digest in field, even if that is zero.
+func (s *survey) hasMajorityFor(field func(*logfile.Reply) cluster.Digest) bool {
+	_, found := s.findMajority(field)
+	return found
+}
+
+func (s *survey) findMajority(field func(*logfile.Reply) cluster.Digest) (digest cluster.Digest, found bool) {
 	for _, reply := range s.replies {
 		if s.count(func(other *logfile.Reply) bool { return field(other) == field(reply) }) >= s.majority {
-			return field(reply)
+			return field(reply), true
 		}
 	}
-	return cluster.Digest{}
+	return cluster.Digest{}, false
 }
 
 func previousOf(reply *logfile.Reply) cluster.Digest { return reply.Previous }

@@ -3,6 +3,7 @@ package feed
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sort"
 	"time"
 
@@ -178,27 +179,32 @@ func (f *Follower) storedRecords(
 	var pages []*cluster.CityLogPage
 	var having, lacking int
 	settled := false
-	for _, got := range members.All(ctx, f.workers, view.Voters, ask) {
+	remaining := slices.Clone(view.Voters)
+	for n, got := range members.All(ctx, f.workers, view.Voters, ask) {
 		switch {
 		case len(got.Value.Records) > 0:
 			having++
 		case got.Err == nil || cluster.KindOf(got.Err) == cluster.NotReady:
 			lacking++
 		}
-		if got.Err != nil {
-			continue
+		if got.Err == nil {
+			pages = append(pages, &got.Value)
 		}
-
-		pages = append(pages, &got.Value)
-		if len(pages) < view.Majority() {
-			continue
+		if len(pages) >= view.Majority() {
+			confirmed, settled = quorum.ConfirmPage(pages, first, view.Majority())
 		}
-
-		confirmed, settled = quorum.ConfirmPage(pages, first, view.Majority())
 		if settled {
 			break
 		}
-		time.AfterFunc(PageTimeout, cancel)
+
+		// A majority has given a result, which the others can only improve.
+		remaining = slices.DeleteFunc(remaining, func(other *members.Node) bool { return other == n })
+		if len(pages) >= view.Majority() || lacking >= view.Majority() {
+			if !slices.ContainsFunc(remaining, (*members.Node).MayBeRunning) {
+				break
+			}
+			time.AfterFunc(PageTimeout, cancel)
+		}
 	}
 
 	lost = having == 0 && lacking >= view.Majority()

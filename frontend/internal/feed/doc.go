@@ -10,6 +10,7 @@
 //     (segments.go). A filtered request skips segments that do not mention the customer or event that it asks for
 //     (mentions.go).
 //   - Follower.Export (export.go) also fetches the parts of an export from one node, and checks their digests.
+//     The nodes have to export the same state (export_planner.go).
 //   - A node whose data differs from the majority's is reported to the judge (wrong_reads.go).
 //
 // Follower.Run performs the refreshes. The requests to the nodes run in goroutines of a work.Group.

@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/judge"
 	"dems/frontend/internal/members"
 	"dems/internal/program/crash"
@@ -26,15 +27,10 @@ const (
 	// maxExportParts limits how many parts a wrong node can make the front end remember. It corresponds to an export of
 	// 64 GiB, far more than a state that fits into memory produces.
 	maxExportParts = 1 << 18
+	// indexPassed ends the error of a node that is asked to export at an index that it has already applied. Only the text
+	// of that error crosses the network.
+	indexPassed = "has passed"
 )
-
-// exportLeads lists, for each attempt, the distance in log entries from the newest known index to the index at which
-// the nodes are asked to export.
-//
-// All nodes must export the same state, so they are asked for an index that they have not reached yet. If it is too
-// near, busy nodes pass it before the request arrives. If it is too far, the nodes stop waiting and export their
-// current states, which differ if a few writes are still arriving. So the attempts try various distances.
-var exportLeads = [...]uint64{8, 32, 128, 512, 8, 32, 128, 2048}
 
 var (
 	errWrongPart   = errors.New("its lines are not those of the majority")
@@ -53,28 +49,20 @@ func (f *Follower) Export(ctx context.Context, city dems.City, begin func(Export
 		return err
 	}
 
-	deadline := time.Now().Add(refreshTimeout)
-	for attempt, lead := range exportLeads {
-		// The context of an export has no deadline, so this wait needs its own. fresh waits for at most two refreshes,
-		// the running one and the next, so the timeout expires only if Run is stuck.
-		waiting, stop := context.WithTimeout(ctx, 3*refreshTimeout)
-		_, err := f.fresh(waiting) // brings minIndex up to date
-		stop()
-		if err != nil {
-			return err
-		}
-
-		run := &exportRun{follower: f, cluster: id, view: f.members.View()}
-		least := f.minIndex(run.view)
-		run.request = cluster.ExportRequest{Ticket: rand.Uint64(), City: city, MinIndex: least, Index: least + lead}
-		if err := run.run(ctx, begin); !errors.Is(err, errNoExport) {
-			return err
-		}
-		if attempt > 0 && time.Now().After(deadline) {
-			break
-		}
+	planner := &exportPlanner{follower: f, cluster: id, city: city, deadline: time.Now().Add(refreshTimeout)}
+	run, err := hedge.Retry(ctx, errNoExport, planner.next)
+	switch {
+	case errors.Is(err, errNoExport) && ctx.Err() != nil:
+		return f.members.Unavailable()
+	case errors.Is(err, errNoExport):
+		return dems.Errorf(dems.NoMajority, "The export cannot be confirmed by a majority of the nodes right now. Try again later.")
+	case err != nil:
+		return err
 	}
-	return dems.Errorf(dems.NoMajority, "The export cannot be confirmed by a majority of the nodes right now. Try again later.")
+
+	run.detach() // a client may hang up as soon as it has the last byte, which must not cut off the slowest node
+	defer f.workers.Start(run.finish)
+	return run.transfer(ctx, begin)
 }
 
 // exportRun is one attempt to get an export confirmed by a majority, and to transfer it.
@@ -83,6 +71,18 @@ type exportRun struct {
 	cluster  cluster.ID
 	view     *members.View
 	request  cluster.ExportRequest
+	sources  hedge.Sources
+	// beginsWithin is how long the voters may take to begin, if request.MinIndex is in the future. Otherwise it is 0.
+	beginsWithin time.Duration
+	begun        atomic.Int64 // how many voters have sent the digest of a part
+
+	// These are set by confirm.
+	endRequests context.CancelCauseFunc // ends the requests to the voters, which then drop their exports
+	detach      func() bool             // keeps the end of the attempt's context from calling endRequests
+	answers     chan *voterSummary      // gets one value from each voter; see askSummary
+	arrived     []*voterSummary         // what has been received from answers
+	right       *cluster.ExportSummary  // the majority's summary
+	agreeing    int
 
 	wrongParts sync.Map // for a node's ID, the number of the first part for which it has not delivered the majority's lines
 }
@@ -92,62 +92,75 @@ type voterSummary struct {
 	cluster.ExportSummary
 	voter       cluster.Incarnation
 	hasPanicked bool // the export has hit a bug on the voter, so there is no summary
+	hasMissed   bool // the voter had already passed the export's index, so there is no summary
 }
 
-// run requests the export from all voters, and transfers it as soon as a majority agrees. If no majority agrees, it
-// returns errNoExport without having called begin.
-func (r *exportRun) run(ctx context.Context, begin func(Export) (io.Writer, error)) error {
+// confirm requests the export from all voters, and returns as soon as a majority agrees. The voters then keep their
+// exports until ctx ends. If no majority agrees, it returns errNoExport. stall is that of a hedge.Attempt.
+func (r *exportRun) confirm(ctx context.Context, stall func(time.Duration)) error {
 	requests, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer cancel(nil)
-	detach := context.AfterFunc(ctx, func() { cancel(nil) })
-	defer detach()
+	r.endRequests = cancel
+	r.detach = context.AfterFunc(ctx, func() { cancel(nil) })
 
-	answers := make(chan *voterSummary, len(r.view.Voters))
+	r.answers = make(chan *voterSummary, len(r.view.Voters))
 	for _, n := range r.view.Voters {
-		if !r.follower.workers.Start(func(context.Context) { r.askSummary(requests, n, answers) }) {
+		if !r.follower.workers.Start(func(context.Context) { r.askSummary(requests, n, r.answers) }) {
 			return errStopping()
 		}
 	}
 
-	arrived, right, agreeing := r.awaitMajority(answers)
-	if right == nil {
-		return errNoExport
+	if r.beginsWithin > 0 {
+		defer time.AfterFunc(r.beginsWithin, func() {
+			if int(r.begun.Load()) < r.view.Majority() { // the writes have probably stopped short of the index
+				stall(0)
+			}
+		}).Stop()
 	}
-
-	detach() // a client may hang up as soon as it has the last byte, which must not cut off the slowest node
-	err := r.transfer(ctx, right, agreeing, begin)
-	cancel(judge.ErrDecided)
-
-	r.follower.workers.Start(func(context.Context) {
-		for _, summary := range arrived {
-			r.judge(summary, right)
-		}
-		for range len(r.view.Voters) - len(arrived) {
-			r.judge(<-answers, right)
-		}
-	})
-	return err
+	return r.awaitMajority(stall)
 }
 
-// awaitMajority receives from answers until a majority agrees on right, and returns all that it has received. right is
-// nil if no majority agrees.
-func (r *exportRun) awaitMajority(
-	answers <-chan *voterSummary,
-) (arrived []*voterSummary, right *cluster.ExportSummary, agreeing int) {
+// awaitMajority receives from r.answers until a majority agrees, and sets r.right. It returns errNoExport as soon as too
+// few voters are left for that.
+func (r *exportRun) awaitMajority(stall func(time.Duration)) error {
+	began, majority := time.Now(), r.view.Majority()
 	var summaries []*cluster.ExportSummary
-	for range r.view.Voters {
-		got := <-answers
-		arrived = append(arrived, got)
-		if got == nil || got.hasPanicked {
-			continue
+	missed := 0
+	for outstanding := len(r.view.Voters); outstanding > 0 && r.agreeing+outstanding >= majority; outstanding-- {
+		// Another attempt can help if a majority is able to export, but has not chosen the same state.
+		isElsewhere := func(s *cluster.ExportSummary) bool { return s.Position != summaries[0].Position }
+		if len(summaries)+missed >= majority && (missed > 0 || slices.ContainsFunc(summaries, isElsewhere)) {
+			stall(time.Since(began) / 4) // the more work an export is, the further the nodes drift apart
 		}
 
-		summaries = append(summaries, &got.ExportSummary)
-		if agreeing := quorum.AgreeingExports(summaries, &got.ExportSummary); agreeing >= r.view.Majority() {
-			return arrived, &got.ExportSummary, agreeing
+		got := <-r.answers
+		r.arrived = append(r.arrived, got)
+		switch {
+		case got == nil || got.hasPanicked:
+		case got.hasMissed:
+			missed++
+		default:
+			summaries = append(summaries, &got.ExportSummary)
+			r.agreeing = max(r.agreeing, quorum.AgreeingExports(summaries, &got.ExportSummary))
+			if r.agreeing >= majority {
+				r.right = &got.ExportSummary
+				return nil
+			}
 		}
 	}
-	return arrived, nil, 0
+	return errNoExport
+}
+
+// finish runs after the transfer. It lets the voters drop their exports, and judges them.
+func (r *exportRun) finish(context.Context) {
+	r.sources.Wait() // a slow node may still deliver a wrong part
+	r.endRequests(judge.ErrDecided)
+
+	for _, summary := range r.arrived {
+		r.judge(summary, r.right)
+	}
+	for range len(r.view.Voters) - len(r.arrived) {
+		r.judge(<-r.answers, r.right)
+	}
 }
 
 // askSummary requests the export from n, and sends exactly one value to answers: the node's summary, or nil if it
@@ -168,6 +181,9 @@ func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers cha
 		case !progress.Done && len(parts) == maxExportParts:
 			return errors.New("its export has too many parts")
 		case !progress.Done:
+			if len(parts) == 0 {
+				r.begun.Add(1)
+			}
 			parts = append(parts, progress.Part)
 			slow.Reset(exportStepTimeout)
 			return nil
@@ -183,17 +199,20 @@ func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers cha
 		})
 		return nil
 	})
-	if err != nil && strings.HasSuffix(err.Error(), crash.ErrPanic.Error()) { // only its text crosses the network
+	switch {
+	case err == nil:
+	case strings.HasSuffix(err.Error(), crash.ErrPanic.Error()): // only its text crosses the network
 		once.Do(func() { answers <- &voterSummary{voter: n.Incarnation(), hasPanicked: true} })
+	case strings.HasSuffix(err.Error(), indexPassed):
+		once.Do(func() { answers <- &voterSummary{voter: n.Incarnation(), hasMissed: true} })
 	}
 	r.follower.logger.Debug("a node's export has ended", "node", n.Name(), "error", err)
 }
 
 // transfer writes the parts of a confirmed export.
-func (r *exportRun) transfer(
-	ctx context.Context, summary *cluster.ExportSummary, agreeing int, begin func(Export) (io.Writer, error),
-) error {
-	export := Export{Cluster: r.cluster, Position: summary.Position, Agreeing: agreeing, Asked: len(r.view.Voters)}
+func (r *exportRun) transfer(ctx context.Context, begin func(Export) (io.Writer, error)) error {
+	summary := r.right
+	export := Export{Cluster: r.cluster, Position: summary.Position, Agreeing: r.agreeing, Asked: len(r.view.Voters)}
 	for _, part := range summary.Parts {
 		export.Bytes += int64(part.Bytes)
 	}
@@ -205,11 +224,8 @@ func (r *exportRun) transfer(
 		return err
 	}
 
-	from := new(sources)
 	for number, part := range summary.Parts {
-		lines, err := from.fetch(ctx, r.view.Voters, func(ctx context.Context, n *members.Node) ([]byte, error) {
-			return r.askPart(ctx, n, uint64(number), part)
-		})
+		lines, err := r.fetchPart(ctx, uint64(number), part)
 		if err != nil {
 			r.follower.logger.Warn("no node could provide a part of an export", "part", number, "error", err)
 			return dems.Errorf(dems.Unavailable, "The nodes that created the export have stopped responding. Try again.")
@@ -235,6 +251,15 @@ func (r *exportRun) check(ctx context.Context, at dems.Position) string {
 		return bookmark.OfCluster(r.cluster.String())
 	}
 	return check
+}
+
+// fetchPart fetches the part with the given number from any voter.
+func (r *exportRun) fetchPart(ctx context.Context, number uint64, part cluster.ExportPart) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+
+	question := func(ctx context.Context, n *members.Node) ([]byte, error) { return r.askPart(ctx, n, number, part) }
+	return hedge.Fetch(ctx, &r.sources, r.sources.Order(r.view.Voters), question)
 }
 
 // askPart fetches the part with the given number from n. It fails unless the lines have the confirmed digest in part.

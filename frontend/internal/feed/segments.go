@@ -3,10 +3,7 @@ package feed
 import (
 	"container/list"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,14 +11,13 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
-	"dems/internal/peer/ask"
 	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/internal/program/crash"
 	"dems/internal/stored/segment"
-	"dems/internal/wait"
 )
 
 const (
@@ -41,8 +37,6 @@ const (
 	maxPrefetchBytes = 2 * cluster.SegmentBytes
 	// fetchTimeout bounds fetching one segment, or one part of an export, from all nodes together.
 	fetchTimeout = 8 * time.Second
-	// fetchPatience is how long one node may take for such a fetch before the next node is asked, too.
-	fetchPatience = 250 * time.Millisecond
 )
 
 // segmentCache fetches sealed segments, and keeps the most recently used ones. Consumers that need the same segment
@@ -52,7 +46,7 @@ type segmentCache struct {
 	judge     Judge
 	workers   *work.Group
 	logger    *slog.Logger
-	sources   sources
+	sources   hedge.Sources
 	loads     chan struct{}                 // semaphore for maxSegmentLoads
 	open      atomic.Uint64                 // number of the open segment
 	failures  condition.Set[uint64]         // logs segments that cannot be fetched, by number
@@ -155,7 +149,8 @@ func bytesOf[T any](list []T) int { return cap(list) * int(unsafe.Sizeof(list[0]
 func newSegmentCache(tracker *members.Tracker, answers Judge, group *work.Group, logger *slog.Logger) *segmentCache {
 	return &segmentCache{
 		members: tracker, judge: answers, workers: group, logger: logger, loads: make(chan struct{}, maxSegmentLoads),
-		held: map[uint64]*cachedSegment{}, mentions: map[cluster.Digest]*mentions{},
+		sources: hedge.Sources{Workers: group, Judge: answers},
+		held:    map[uint64]*cachedSegment{}, mentions: map[cluster.Digest]*mentions{},
 		pools: [...]segmentPool{visited: {maxBytes: visitedBytes}, streamed: {maxBytes: streamedBytes}},
 	}
 }
@@ -329,7 +324,9 @@ func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, int
 	}
 
 	question := func(ctx context.Context, n *members.Node) ([]byte, error) { return c.ask(ctx, n, described) }
-	into.facts, err = c.sources.fetch(ctx, c.members.View().Voters, question)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	into.facts, err = hedge.Fetch(ctx, &c.sources, c.sources.Order(c.members.View().Voters), question)
 	if err != nil {
 		c.failures.Of(described.Number).Report(c.logger, slog.LevelWarn,
 			"no node could provide a history segment, so consumers of the change feed cannot get past it",
@@ -361,50 +358,4 @@ func (c *segmentCache) ask(ctx context.Context, n *members.Node, described *clus
 		c.judge.WrongRead(n.Incarnation(), replica.Read{Kind: replica.SegmentRead, Segment: *described}, otherThan("segment"))
 	}
 	return facts, err
-}
-
-// sources chooses the node from which to fetch data whose digest a majority has confirmed. One node is enough for such
-// data.
-type sources struct {
-	last atomic.Pointer[members.Node] // the node that served the last successful fetch
-}
-
-// fetch calls question for one of nodes after another, and returns the first successful result. It begins with the node
-// that served the last fetch. It asks the next node as soon as one fails, or after fetchPatience without cancelling the
-// slow one.
-func (s *sources) fetch(
-	ctx context.Context, nodes []*members.Node, question func(context.Context, *members.Node) ([]byte, error),
-) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
-	defer cancel()
-
-	first := max(0, slices.Index(nodes, s.last.Load()))
-	nodes = slices.Concat(nodes[first:], nodes[:first])
-	failed := make([]wait.Signal, len(nodes))
-	for i := range failed {
-		failed[i] = wait.NewSignal()
-	}
-
-	inTurn := func(ctx context.Context, n *members.Node) members.Answer[[]byte] {
-		turn := slices.Index(nodes, n)
-		if turn > 0 && !failed[turn-1].Wait(ctx, time.Duration(turn)*fetchPatience) {
-			return members.Answer[[]byte]{Err: ctx.Err()}
-		}
-
-		data, err := question(ctx, n)
-		if err != nil {
-			failed[turn].Set()
-		}
-		return members.Answer[[]byte]{Value: data, Err: err}
-	}
-
-	failures := errors.New("no node can provide it")
-	for n, got := range ask.All(ctx, nodes, inTurn) {
-		if got.Err == nil {
-			s.last.Store(n)
-			return got.Value, nil
-		}
-		failures = fmt.Errorf("%w; %s: %w", failures, n.Name(), got.Err)
-	}
-	return nil, failures
 }

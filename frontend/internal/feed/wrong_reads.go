@@ -13,6 +13,7 @@ import (
 // Judge counts the nodes' wrong reads. judge.Judge implements it, and documents the methods.
 type Judge interface {
 	WrongRead(voter cluster.Incarnation, read replica.Read, evidence quorum.Evidence)
+	MissedRead(voter cluster.Incarnation, read replica.Read)
 	Hint(suspect cluster.Incarnation, read replica.Read)
 	Linger(read context.Context, n *members.Node) (request context.Context, cancel func())
 }
@@ -51,6 +52,8 @@ func (r *exportRun) judge(got *voterSummary, right *cluster.ExportSummary) {
 	read := replica.Read{Kind: replica.ExportRead, Export: cluster.ExportRequest{City: r.request.City}}
 	wrongPart, hasWrongPart := r.wrongParts.Load(got.voter.Node)
 	switch {
+	case got.hasMissed:
+		r.follower.judge.MissedRead(got.voter, read)
 	case got.hasPanicked:
 		r.follower.judge.WrongRead(got.voter, read, otherThan("export"))
 	case got.Position != right.Position:

@@ -37,6 +37,7 @@ type Judge struct {
 
 	hints        members.Queues[replica.Hint]
 	late         lateRequests
+	missedReads  missedReads
 	readProblems readProblems
 
 	anyStrikes atomic.Bool // some node has strikes; while none has, counting a right result takes no lock

@@ -27,6 +27,7 @@ func (j *Judge) WrongRead(voter cluster.Incarnation, read replica.Read, evidence
 	j.CountWrong(voter, evidence)
 	j.readProblems.count(voter, time.Now())
 	j.Hint(voter, read)
+	j.countSuspicious(voter, read, false)
 }
 
 // WrongAnswer is WrongRead for a query, for which voter has returned answered, and the majority expected.

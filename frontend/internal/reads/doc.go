@@ -16,7 +16,9 @@
 //   - reading.tally (reading.go) looks for a majority with the same result for the same version.
 //   - Reader.readUntilAgreed (separate.go) sends the reads that are long, or for which the nodes meet. These are
 //     separate reads: they bypass the queues, and only a limited number run at a time.
+//   - Reader.meet (separate.go) asks again if the nodes miss each other, without waiting for the slowest.
 //
 // Its goroutines belong to a work.Group. There is one for each node while its queue has reads, and one for each retry,
-// each request of a separate read, and each shared read that has to wait for an earlier one.
+// each request of a separate read, and each shared read that has to wait for an earlier one. Reader.meet has one for each
+// attempt, and waits for them.
 package reads

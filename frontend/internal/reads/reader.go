@@ -14,6 +14,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
+	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/quorum"
@@ -28,7 +29,7 @@ const (
 	// that is far behind is spared the work.
 	lateReads = 16
 	// ReadTimeout is how long a read keeps trying, after a majority has responded with different answers, before it
-	// fails with errUndecided. A disputed read may wait longer; see reading.awaitsTiebreaker.
+	// fails with errUndecided. A read may wait longer; see reading.needsRemainingVoters.
 	ReadTimeout = 400 * time.Millisecond
 	// retryTimeout is how long a lagging node may take to reach the version that the others have.
 	retryTimeout = 250 * time.Millisecond
@@ -36,6 +37,9 @@ const (
 	RetryLimit = 256
 	// maxRounds is how many times a read asks lagging nodes again before it fails with errUndecided.
 	maxRounds = 3
+	// missedAfter is how long after the majority's answer one for another version counts as a missed read. Any node
+	// answers for another version now and then, but one that is this late may never be compared.
+	missedAfter = 50 * time.Millisecond
 )
 
 // Reader answers reads without the leader. It asks every voter, and the answer that a majority
@@ -67,6 +71,7 @@ type Reader struct {
 type Judge interface {
 	CountRight(id cluster.NodeID, incarnation uint64)
 	WrongAnswer(voter cluster.Incarnation, query *cluster.Query, expected, answered cluster.Answer)
+	MissedRead(voter cluster.Incarnation, read replica.Read)
 	Report(report cluster.Report)
 	Linger(read context.Context, n *members.Node) (request context.Context, cancel func())
 }
@@ -100,12 +105,19 @@ var (
 // read returns the answer that a majority gives for query. It sets all fields of reply except Result. It starts
 // over if the voters change meanwhile.
 func (r *Reader) read(ctx context.Context, query cluster.Query) (answer cluster.Answer, reply members.Reply, err error) {
+	return r.attempt(ctx, query, nil)
+}
+
+// attempt is like read. It also calls onMiss, unless that is nil, when a majority has answered for different versions.
+func (r *Reader) attempt(
+	ctx context.Context, query cluster.Query, onMiss func(),
+) (answer cluster.Answer, reply members.Reply, err error) {
 	for {
 		view, err := r.members.AwaitVoters(ctx, r.workers)
 		if err != nil {
 			return cluster.Answer{}, members.Reply{}, err
 		}
-		answer, reply, err = r.readWithView(ctx, view, query)
+		answer, reply, err = r.readWithView(ctx, view, query, onMiss)
 		if err == errDisputed {
 			r.judge.Report(cluster.Report{
 				Kind: cluster.NoMajorityReport, Expected: "a majority with equal results", Answered: "different results of a read",
@@ -120,10 +132,10 @@ func (r *Reader) read(ctx context.Context, query cluster.Query) (answer cluster.
 
 var errOtherVoters = errors.New("the voters have changed")
 
-// readWithView is read with the voters of view. It returns errOtherVoters if they change, because answers of different
-// configurations make no majority.
+// readWithView is attempt with the voters of view. It returns errOtherVoters if they change, because answers of
+// different configurations make no majority.
 func (r *Reader) readWithView(
-	ctx context.Context, view *members.View, query cluster.Query,
+	ctx context.Context, view *members.View, query cluster.Query, onMiss func(),
 ) (cluster.Answer, members.Reply, error) {
 	q := &reading{
 		query: query, view: view, enough: view.Majority(), answered: wait.NewSignal(),
@@ -157,12 +169,15 @@ func (r *Reader) readWithView(
 			if q.cannotGetMajority() {
 				return cluster.Answer{}, members.Reply{}, q.failure()
 			}
-			undecided.startTimeout(patienceFor(&query))
+			if onMiss != nil && q.hasMissed() {
+				onMiss()
+			}
+			undecided.startTimeout()
 			if !r.askLaggingNodes(ctx, q, &undecided) {
 				return cluster.Answer{}, members.Reply{}, q.failure()
 			}
 		case <-undecided.timeout.C:
-			if !q.awaitsTiebreaker() || time.Since(undecided.began) > members.NodeTimeout {
+			if !q.needsRemainingVoters() || time.Since(undecided.began) > members.NodeTimeout {
 				return cluster.Answer{}, members.Reply{}, q.failure()
 			}
 			undecided.timeout.Reset(ReadTimeout)
@@ -186,16 +201,6 @@ func (r *Reader) accept(q *reading, right *cluster.Answer, sequence uint64) {
 	}
 }
 
-// patienceFor returns how long query keeps trying after a majority has responded with different answers.
-func patienceFor(query *cluster.Query) time.Duration {
-	// A node that keeps up answers such a query within two periods. Another attempt is cheaper than waiting for one that
-	// may be down.
-	if query.Brief && query.Kind.Meets() {
-		return min(2*query.Period, ReadTimeout)
-	}
-	return ReadTimeout
-}
-
 // undecidedRead limits how long, and how often, a read tries to get a majority from nodes whose answers differ.
 type undecidedRead struct {
 	began   time.Time
@@ -214,12 +219,12 @@ func newUndecidedRead() undecidedRead {
 }
 
 // startTimeout starts the timeout, unless it is already running. It is called only once a majority has responded. If
-// that took longer than patience, the timeout is extended to the same duration, because starting over would only add
+// that took longer than ReadTimeout, the timeout is extended to the same duration, because starting over would only add
 // to the load of nodes that are busy.
-func (u *undecidedRead) startTimeout(patience time.Duration) {
+func (u *undecidedRead) startTimeout() {
 	if !u.isTimed {
 		u.isTimed = true
-		u.timeout.Reset(max(patience, time.Since(u.began)))
+		u.timeout.Reset(max(ReadTimeout, time.Since(u.began)))
 	}
 }
 
@@ -262,6 +267,8 @@ func (r *Reader) compare(q *reading, got quorum.ReadAnswer) {
 		}
 	case got.Version == q.right.Version:
 		r.judge.CountRight(voter.Node, voter.Number)
+	case time.Since(q.decidedAt) >= missedAfter:
+		r.judge.MissedRead(voter, replica.Read{Kind: replica.QueryRead, Query: q.query})
 	default: // the node has answered for another moment, which proves nothing
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"dems"
 	"dems/cluster"
@@ -49,8 +50,9 @@ type reading struct {
 	wrong    []cluster.NodeID                   // the voters whose answers were judged wrong
 
 	// These are set once, by decide.
-	right    *cluster.Answer // the majority's answer, shortened, or nil
-	sequence uint64          // the log index at which right holds
+	right     *cluster.Answer // the majority's answer, shortened, or nil
+	sequence  uint64          // the log index at which right holds
+	decidedAt time.Time       // when right was set
 }
 
 // nextReadings splits waiting, the queue for a node, into the reads for the next request and the rest. It drops reads
@@ -138,8 +140,21 @@ func (q *reading) cannotGetMajority() bool {
 	return voters-len(q.declined) < q.enough
 }
 
-// awaitsTiebreaker reports whether q is disputed, and a voter that may be running has not replied yet.
-func (q *reading) awaitsTiebreaker() bool {
+// hasMissed reports whether a majority has answered q, which is undecided, but for different versions. Those nodes may
+// agree if they are asked again.
+func (q *reading) hasMissed() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.answers) >= q.enough && !q.answers.IsDisputed(q.query.Kind, q.enough)
+}
+
+// needsRemainingVoters reports whether q depends on a voter that may be running, and has not replied yet. That is so if
+// giving up would fail the read, because the other voters dispute it or can't answer it.
+func (q *reading) needsRemainingVoters() bool {
+	if err := q.failure(); err == errUndecided || err == cost.ErrLong { // another attempt follows
+		return false
+	}
+
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
@@ -148,7 +163,7 @@ func (q *reading) awaitsTiebreaker() bool {
 		hasAnswered := slices.ContainsFunc(q.answers, func(a quorum.ReadAnswer) bool { return a.Voter.Node == id })
 		return n.MayBeRunning() && !hasAnswered && q.declined[id] == 0
 	}
-	return q.answers.IsDisputed(q.query.Kind, q.enough) && slices.ContainsFunc(q.view.Voters, mayStillReply)
+	return slices.ContainsFunc(q.view.Voters, mayStillReply)
 }
 
 // failure returns why the read has no majority. The error tells the caller what to try next: errUndecided allows
@@ -200,6 +215,7 @@ func (q *reading) decide(right *cluster.Answer, sequence uint64) quorum.ReadTall
 	if right != nil { // a copy, because the result may be part of a large message
 		q.right = &cluster.Answer{Version: right.Version, Result: bytes.Clone(shortened(right.Result))}
 		q.sequence = sequence
+		q.decidedAt = time.Now()
 	}
 	return answers
 }
@@ -222,7 +238,7 @@ func (q *reading) tally(v *members.View) (right cluster.Answer, reply members.Re
 }
 
 // lagging returns the nodes that have to be asked again. There are none if the nodes all answer at one future log index
-// (cluster.QueryKind.Meets): one node alone would answer for a later index than the others, so readUntilAgreed repeats
+// (cluster.QueryKind.Meets): one node alone would answer for a later index than the others, so Reader.meet repeats
 // the whole read instead.
 func (q *reading) lagging(v *members.View) []quorum.ReadRetry {
 	if q.query.Kind.Meets() {

@@ -3,11 +3,14 @@ package reads
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"dems/cluster"
 	"dems/frontend/internal/cost"
+	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/members"
+	"dems/internal/program/crash"
 	"dems/internal/wait"
 )
 
@@ -23,8 +26,8 @@ const (
 	// maxBriefLists is how many brief reads may be waiting at the same time for the nodes to meet at an index.
 	maxBriefLists = 64
 	// firstPeriod is the cluster.Query.Period of the first attempt to meet at an index. If a node lags so much that it
-	// is still in an earlier period, the nodes answer for different indexes. So the period doubles with each attempt,
-	// up to lastPeriod.
+	// is still in an earlier period, the nodes answer for different indexes. So the period grows with each attempt,
+	// up to lastPeriod; see nextPeriod.
 	firstPeriod = 25 * time.Millisecond
 	lastPeriod  = 400 * time.Millisecond
 	// firstBriefPeriod replaces firstPeriod for a brief read, which is cheap to repeat, and should not wait long.
@@ -44,32 +47,78 @@ func (r *Reader) readUntilAgreed(ctx context.Context, query cluster.Query) (clus
 			return cluster.Answer{}, members.Reply{}, cost.ErrLong
 		}
 
-		answer, reply, err := r.readWithSlot(ctx, query)
+		var got agreed
+		var err error
+		if query.Kind.Meets() {
+			got, err = r.meet(ctx, &query)
+		} else {
+			got, err = r.readWithSlot(ctx, query, nil)
+		}
 		switch {
 		case errors.Is(err, cost.ErrLong) && query.Brief:
 			query.Brief = false
 			continue
 		case !errors.Is(err, errUndecided):
-			return answer, reply, err
+			return got.answer, got.reply, err
 		}
 
-		pause := 10 * members.RetryPause
-		if query.Kind.Meets() { // the nodes wait for the next period themselves
-			pause = members.RetryPause
-			query.Period = min(2*query.Period, lastPeriod)
-		}
 		query.Log = false // the nodes have already recorded the read in the city logs
-		if !wait.For(ctx, pause) {
+		if !wait.For(ctx, 10*members.RetryPause) {
 			return cluster.Answer{}, members.Reply{}, r.members.Unavailable()
 		}
 	}
 }
 
-// readWithSlot is like read, but a separate read first waits for a slot in its semaphore. Callers get slots in the
+// agreed has the results of Reader.read.
+type agreed struct {
+	answer cluster.Answer
+	reply  members.Reply
+}
+
+// meet repeats query, for which the nodes meet at an index, until they succeed or ctx ends. If a majority has missed each
+// other, the next attempt begins without waiting for the other nodes. meet updates query for each attempt.
+func (r *Reader) meet(ctx context.Context, query *cluster.Query) (agreed, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	var began time.Time // of the previous attempt
+	return hedge.Retry(ctx, errUndecided, func() hedge.Attempt[agreed] {
+		if !began.IsZero() {
+			query.Period = nextPeriod(query.Period, time.Since(began))
+			query.Log = false // the nodes have already recorded the read in the city logs
+		}
+		began = time.Now()
+
+		query := *query
+		return func(ctx context.Context, stall func(time.Duration)) (got agreed, err error) {
+			// The grace grows with the period, so that a wrong node can't cause a flood of attempts.
+			onMiss := func() { stall(query.Period / 4) }
+			err = crash.Catch(r.logger, "a read", func() (err error) {
+				got, err = r.readWithSlot(ctx, query, onMiss)
+				return err
+			})
+			return got, err
+		}
+	})
+}
+
+// nextPeriod returns the period that follows an attempt with period, which took the time took. It is at least twice as
+// long. If attempts are slow, because the nodes are far apart or the read is expensive, waiting for a longer period is
+// cheaper than missing again.
+func nextPeriod(period, took time.Duration) time.Duration {
+	period *= 2
+	for period < min(took, lastPeriod) {
+		period *= 2
+	}
+	return min(period, lastPeriod)
+}
+
+// readWithSlot is like attempt, but a separate read first waits for a slot in its semaphore. Callers get slots in the
 // order of their calls.
-func (r *Reader) readWithSlot(ctx context.Context, query cluster.Query) (cluster.Answer, members.Reply, error) {
+func (r *Reader) readWithSlot(ctx context.Context, query cluster.Query, onMiss func()) (got agreed, err error) {
 	if !isSeparate(&query) {
-		return r.read(ctx, query)
+		got.answer, got.reply, err = r.read(ctx, query)
+		return got, err
 	}
 
 	slots := r.long
@@ -78,22 +127,41 @@ func (r *Reader) readWithSlot(ctx context.Context, query cluster.Query) (cluster
 	}
 	select {
 	case slots <- struct{}{}:
-		defer func() { <-slots }()
 	case <-ctx.Done():
-		return cluster.Answer{}, members.Reply{}, r.members.Unavailable()
+		return agreed{}, r.members.Unavailable()
 	}
-	if query.Brief {
-		return r.read(ctx, query)
-	}
+	release := sync.OnceFunc(func() { <-slots })
+	defer release()
 
-	// A node cannot interrupt a long read. So if the caller gives up, the read continues for up to NodeTimeout. It
-	// keeps its slot meanwhile, and the REST layer counts that time when it throttles the user. Otherwise, a client
-	// could overload the nodes by cancelling its requests.
+	if !query.Brief {
+		var cancel func()
+		ctx, cancel = outlastCaller(ctx)
+		defer cancel()
+	}
+	got.answer, got.reply, err = r.attempt(ctx, query, func() {
+		if onMiss != nil {
+			release() // a majority is ready for more work, and the next attempt needs a slot
+			onMiss()
+		}
+	})
+	return got, err
+}
+
+// outlastCaller returns the context for a long read whose caller has ctx.
+//
+// A node cannot interrupt a long read. So if the caller gives up, the read continues for up to NodeTimeout. It keeps its
+// slot meanwhile, and the REST layer counts that time when it throttles the user. Otherwise, a client could overload the
+// nodes by cancelling its requests.
+func outlastCaller(ctx context.Context) (context.Context, func()) {
 	lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	defer context.AfterFunc(ctx, func() {
-		wait.For(lasting, members.NodeTimeout)
+	stop := context.AfterFunc(ctx, func() {
+		if !errors.Is(context.Cause(ctx), hedge.ErrSuperseded) {
+			wait.For(lasting, members.NodeTimeout)
+		}
 		cancel()
-	})()
-	return r.read(lasting, query)
+	})
+	return lasting, func() {
+		stop()
+		cancel()
+	}
 }

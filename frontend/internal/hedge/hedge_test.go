@@ -1,0 +1,116 @@
+package hedge
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/cluster"
+	"dems/frontend/internal/judge"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/work"
+	"dems/internal/wait"
+)
+
+const (
+	ms    = time.Millisecond
+	never = time.Hour
+)
+
+var errMissed, errFinal = errors.New("missed"), errors.New("final")
+
+// script describes an attempt, or a node's response.
+type script struct {
+	stallsAfter time.Duration // 0: it doesn't stall
+	endsAfter   time.Duration
+	err         error
+}
+
+func TestRetry(t *testing.T) {
+	stalled := script{stallsAfter: 5 * ms, endsAfter: never, err: errMissed}
+	// Each attempt begins 10 ms (members.RetryPause) after the previous one has stalled or failed.
+	for name, test := range map[string]struct {
+		attempts []script
+		winner   int // counts from 1
+		err      error
+		took     time.Duration
+	}{
+		"it doesn't wait for a stalled attempt": {attempts: []script{stalled, stalled, {endsAfter: 5 * ms}}, winner: 3, took: 35 * ms},
+		"the oldest attempt can still succeed": {
+			attempts: []script{{stallsAfter: 5 * ms, endsAfter: 300 * ms}, stalled, stalled, stalled}, winner: 1, took: 300 * ms,
+		},
+		"a late response saves the next attempt": {
+			attempts: []script{{stallsAfter: 5 * ms, endsAfter: 9 * ms}, {err: errFinal}}, winner: 1, took: 9 * ms,
+		},
+		"another error is final": {attempts: []script{stalled, {err: errFinal}, {}}, err: errFinal, took: 15 * ms},
+		"the attempts run out":   {attempts: []script{{err: errMissed}, {err: errMissed}}, err: errMissed, took: 20 * ms},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began, started := time.Now(), 0
+			winner, err := Retry(t.Context(), errMissed, func() Attempt[int] {
+				if started == len(test.attempts) {
+					return nil
+				}
+				started++
+				return attemptOf(test.attempts[started-1], started)
+			})
+			if took := time.Since(began); winner != test.winner || err != test.err || took != test.took {
+				t.Errorf("%s: got %d, %v after %v; want %d, %v after %v", name, winner, err, took, test.winner, test.err, test.took)
+			}
+		})
+	}
+}
+
+func attemptOf(s script, number int) Attempt[int] {
+	return func(ctx context.Context, stall func(time.Duration)) (int, error) {
+		if s.stallsAfter > 0 && wait.For(ctx, s.stallsAfter) {
+			stall(0)
+		}
+		if !wait.For(ctx, s.endsAfter-s.stallsAfter) || s.err != nil {
+			return 0, s.err
+		}
+		return number, nil
+	}
+}
+
+func TestFetch(t *testing.T) {
+	quick, slow, failing := script{endsAfter: ms}, script{endsAfter: 500 * ms}, script{endsAfter: ms, err: errFinal}
+	for name, test := range map[string]struct {
+		nodes    []script
+		took     time.Duration
+		finished []bool // whether the request to each node runs to its end
+		err      error
+	}{
+		"one node is enough":     {nodes: []script{quick, quick}, took: ms, finished: []bool{true, false}},
+		"the first node fails":   {nodes: []script{failing, quick}, took: 2 * ms, finished: []bool{true, true}},
+		"the first node is slow": {nodes: []script{slow, quick}, took: minPatience + ms, finished: []bool{true, true}},
+		"all nodes are slow":     {nodes: []script{slow, slow}, took: 500 * ms, finished: []bool{true, false}},
+		"all nodes fail":         {nodes: []script{failing, failing}, took: 2 * ms, finished: []bool{true, true}, err: errFinal},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			workers := work.NewGroup()
+			workers.Open()
+			defer workers.Stop()
+			sources := &Sources{Workers: workers, Judge: judge.New(nil, workers, nil, nil)}
+
+			var anyReplica struct{ cluster.Replica }
+			nodes := []*members.Node{members.NewNode("a", anyReplica), members.NewNode("b", anyReplica)}
+			finished := make([]bool, len(nodes))
+			began := time.Now()
+			_, err := Fetch(t.Context(), sources, nodes, func(ctx context.Context, n *members.Node) (int, error) {
+				i := slices.Index(nodes, n)
+				finished[i] = wait.For(ctx, test.nodes[i].endsAfter)
+				return i, test.nodes[i].err
+			})
+			took := time.Since(began)
+
+			sources.Wait()
+			if !errors.Is(err, test.err) || took != test.took || !slices.Equal(finished, test.finished) {
+				t.Errorf("%s: got %v after %v, finished %v; want %+v", name, err, took, finished, test)
+			}
+		})
+	}
+}

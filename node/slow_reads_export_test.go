@@ -1,0 +1,50 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/peer/replica"
+	"dems/internal/wait"
+	"dems/node/internal/gate"
+)
+
+// lateReader is the gate of a node whose reads begin late. That includes the reads that other nodes request for a check.
+type lateReader struct {
+	*gate.Gate
+	delay   time.Duration
+	isWrong bool // it also returns wrong results for getEvent and for exports
+}
+
+// LateReader returns a handler for the node's endpoint, which delays its reads.
+func (n *Node) LateReader(delay time.Duration, isWrong bool) cluster.Replica {
+	return &lateReader{Gate: n.gate, delay: delay, isWrong: isWrong}
+}
+
+func (r *lateReader) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
+	wait.For(ctx, r.delay)
+	reply, err := r.Gate.Query(ctx, batch)
+	for i, answer := range reply.Answers {
+		if r.isWrong && batch.Queries[i].Command.Op != 0 && len(answer.Result) > 0 {
+			answer.Result[len(answer.Result)-1]++
+		}
+	}
+	return reply, err
+}
+
+func (r *lateReader) Export(ctx context.Context, request cluster.ExportRequest, send func(cluster.ExportProgress) error) error {
+	wait.For(ctx, r.delay)
+	return r.Gate.Export(ctx, request, func(progress cluster.ExportProgress) error {
+		if r.isWrong && !progress.Done {
+			progress.Part.Digest[0]++
+		}
+		return send(progress)
+	})
+}
+
+func (r *lateReader) Sample(ctx context.Context, request replica.SampleRequest) (cluster.Sample, error) {
+	sampler := *r.Sampler
+	sampler.Reads = r
+	return sampler.Sample(ctx, request)
+}

@@ -1,0 +1,96 @@
+package node_test
+
+import (
+	"fmt"
+	"io"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/internal/wait"
+	"dems/test/faultnet"
+	"dems/test/testcluster"
+)
+
+// An event is on sale, so a late node never answers for the same version as the majority. It must still be replaced if
+// its reads are wrong, and only then.
+func TestLateNodeIsReplacedOnlyIfItsReadsAreWrong(t *testing.T) {
+	for name, test := range map[string]struct {
+		delay    time.Duration
+		isWrong  bool
+		isExport bool          // the read is an export, and not a getEvent
+		within   time.Duration // after the third read
+	}{
+		"300 ms late":    {delay: 300 * time.Millisecond, isWrong: true, within: 10 * time.Second},
+		"1.5 s late":     {delay: 1500 * time.Millisecond, isWrong: true, within: 20 * time.Second},
+		"a late export":  {delay: 500 * time.Millisecond, isWrong: true, isExport: true, within: 10 * time.Second},
+		"late but right": {delay: 300 * time.Millisecond, within: 10 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := testcluster.Start(t, testcluster.Config{})
+				c.Network.SetAll(faultnet.Link{Delay: 200 * time.Microsecond})
+				core := c.Core("fe1")
+				getEvent := sellSteadily(t, core)
+
+				late := cluster.NodeID("n1")
+				if c.WaitLeader() == late {
+					late = "n2"
+				}
+				first := c.Node(late).Node
+				c.Node(late).Serve(first.LateReader(test.delay, test.isWrong))
+
+				for range 3 {
+					time.Sleep(test.delay + 100*time.Millisecond) // the node has answered the previous read
+					var err error
+					if test.isExport {
+						err = core.Export(t.Context(), dems.City{}, func(frontend.Export) (io.Writer, error) { return io.Discard, nil })
+					} else {
+						_, err = core.Read(t.Context(), getEvent)
+					}
+					if err != nil {
+						t.Fatal(err)
+					}
+				}
+
+				isReplaced := func() bool { return c.Node(late).Node != first }
+				began := time.Now()
+				for !isReplaced() && time.Since(began) < test.within {
+					time.Sleep(100 * time.Millisecond)
+				}
+				t.Logf("replaced: %t, after %v", isReplaced(), time.Since(began))
+				if isReplaced() != test.isWrong {
+					t.Errorf("%s is replaced after %v: got %t, want %t", late, test.within, isReplaced(), test.isWrong)
+				}
+			})
+		})
+	}
+}
+
+// sellSteadily adds an event, and books one of its seats every 20 ms until the test ends. It returns a read of the event.
+func sellSteadily(t *testing.T, core *frontend.Core) (getEvent dems.Command) {
+	id, _ := dems.ParseEventID("TORM100531")
+	event := dems.EventKey{Type: dems.Seminar, ID: id}
+	manager := dems.UserID{City: id.City, Role: dems.Manager}
+	add := dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 10_000, Time: time.Now()}
+	if _, err := core.Do(t.Context(), add); err != nil {
+		t.Fatal(err)
+	}
+
+	var selling sync.WaitGroup
+	t.Cleanup(selling.Wait)
+	selling.Go(func() {
+		for number := 0; wait.For(t.Context(), 20*time.Millisecond); number++ {
+			customer, _ := dems.ParseUserID(fmt.Sprintf("TORC%04d", number))
+			book := dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: event, Time: time.Now()}
+			if _, err := core.Do(t.Context(), book); err != nil && t.Context().Err() == nil {
+				t.Errorf("booking %d: %v", number, err)
+			}
+		}
+	})
+	return dems.Command{Op: dems.GetEvent, By: manager, Event: event, Time: time.Now()}
+}
