@@ -43,7 +43,7 @@ func TestReadThatFailsOnOneNodeWaitsForASlowThirdNode(t *testing.T) {
 				time.Sleep(2 * reads.ReadTimeout)
 			}
 		}})
-		h.wantEvent(h.mustSucceed(getEvent(1), members.NodeTimeout), seatCount{capacity: 5})
+		h.wantEvent(h.mustSucceed(getEvent(1), time.Second), seatCount{capacity: 5})
 	})
 }
 

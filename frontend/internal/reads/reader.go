@@ -167,18 +167,18 @@ func (r *Reader) readWithView(
 				return right, reply, nil
 			}
 			if q.cannotGetMajority() {
-				return cluster.Answer{}, members.Reply{}, q.failure()
+				return r.conclude(q)
 			}
 			if onMiss != nil && q.hasMissed() {
 				onMiss()
 			}
 			undecided.startTimeout()
 			if !r.askLaggingNodes(ctx, q, &undecided) {
-				return cluster.Answer{}, members.Reply{}, q.failure()
+				return r.conclude(q)
 			}
 		case <-undecided.timeout.C:
 			if !q.needsRemainingVoters() || time.Since(undecided.began) > members.NodeTimeout {
-				return cluster.Answer{}, members.Reply{}, q.failure()
+				return r.conclude(q)
 			}
 			undecided.timeout.Reset(ReadTimeout)
 		case <-ctx.Done():
@@ -187,6 +187,17 @@ func (r *Reader) readWithView(
 			return cluster.Answer{}, members.Reply{}, &dems.Error{Code: dems.Unavailable}
 		}
 	}
+}
+
+// conclude ends q without waiting for more answers. It tallies them once more, because the deciding one may have just
+// arrived.
+func (r *Reader) conclude(q *reading) (cluster.Answer, members.Reply, error) {
+	right, reply, ok := q.tally(q.view)
+	if !ok {
+		return cluster.Answer{}, members.Reply{}, q.failure()
+	}
+	r.accept(q, &right, reply.Sequence)
+	return right, reply, nil
 }
 
 // accept closes q with right, the majority's answer at the log index sequence, and judges the answers that have arrived
