@@ -11,7 +11,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/peer/replica"
-	"dems/internal/wait"
 	"dems/node"
 	"dems/test/faultnet"
 	"dems/test/internal/story"
@@ -34,8 +33,8 @@ func drops(ctx context.Context, _ *cluster.Entry) error {
 }
 
 func delays(by time.Duration) leaderBug {
-	return func(ctx context.Context, _ *cluster.Entry) error {
-		wait.For(ctx, by)
+	return func(context.Context, *cluster.Entry) error {
+		time.Sleep(by)
 		return nil
 	}
 }

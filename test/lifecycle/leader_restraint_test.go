@@ -66,6 +66,8 @@ func TestSlownessOfAllNodesCausesAtMostOneElection(t *testing.T) {
 					f.t.Errorf("%d elections, want %d", got, test.want)
 				}
 				f.diskDelay.Store(0)
+				f.bugs.Clear()
+				time.Sleep(2 * time.Second) // until the delayed calls have returned
 			})
 		})
 	}

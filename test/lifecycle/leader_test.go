@@ -95,8 +95,8 @@ func TestFaultyLeaderIsReportedUntilItRestarts(t *testing.T) {
 func TestOneStallRaisesNoAlarm(t *testing.T) {
 	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
 		end := time.Now().Add(2 * time.Second)
-		stalled := f.breakLeader(func(ctx context.Context, _ *cluster.Entry) error {
-			wait.For(ctx, time.Until(end))
+		stalled := f.breakLeader(func(context.Context, *cluster.Entry) error {
+			time.Sleep(time.Until(end))
 			return nil
 		})
 		f.book(f.core)

@@ -8,55 +8,42 @@ import (
 	"dems/frontend/internal/members"
 )
 
-const (
-	// rescuesToBypass is how many slow batches in a row must have succeeded promptly after their escalation. A single one
-	// may just have finished at that moment.
-	rescuesToBypass = 2
-	// directTrialPause is the time between two trials of whether the leader accepts batches directly again.
-	directTrialPause = time.Second
-)
+// directTrialPause is the time between two trials of whether the leader accepts batches directly again.
+const directTrialPause = time.Second
 
 // bypass notices a leader that fails or delays the batches of this front end, but not those that its followers relay.
 // The followers have nothing to complain about then, so the front end sends all entries through one of them. A bypass
 // is safe for concurrent use.
 type bypass struct {
-	mu      sync.Mutex
-	term    uint64 // of the leader that rescues is about
-	rescues int
-	tried   time.Time // when the bypass began, or the leader was last tried directly
+	mu    sync.Mutex
+	term  uint64    // of the leader that is being bypassed, or 0
+	tried time.Time // when that leader was last tried directly
 }
 
 // isActive reports whether the leader of term is being bypassed.
 func (b *bypass) isActive(term uint64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.term == term && b.rescues >= rescuesToBypass
+	return b.term != 0 && b.term == term
 }
 
-// rescued records that a batch for the leader of term succeeded only when it was escalated.
-func (b *bypass) rescued(term uint64) {
+// begin bypasses the leader of term. The first trial is due immediately, because that leader may only have been about
+// to reply.
+func (b *bypass) begin(term uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.term != term {
-		b.term = term
-		b.rescues = 0
-	}
-	b.rescues++
-	b.tried = time.Now()
+	b.term = term
+	b.tried = time.Time{}
 }
 
 // end makes the next entries go to the leader itself.
-func (b *bypass) end() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.rescues = 0
-}
+func (b *bypass) end() { b.begin(0) }
 
 // takeTrial reports whether the leader of term is being bypassed, and should be tried directly now.
 func (b *bypass) takeTrial(term uint64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	isDue := b.term == term && b.rescues >= rescuesToBypass && time.Since(b.tried) >= directTrialPause
+	isDue := b.term != 0 && b.term == term && time.Since(b.tried) >= directTrialPause
 	if isDue {
 		b.tried = time.Now()
 	}
@@ -72,10 +59,9 @@ func (r *batchRun) noteRoute(v *members.View, took time.Duration) {
 		if took >= slowAfter(v) { // relaying is no better
 			bypass.end()
 		}
-	case r.state == applied: // the leader has replied
-		bypass.end()
-	case took >= slowAfter(v) && time.Since(r.escalatedAt) < slowAfter(v):
-		bypass.rescued(v.Term)
+	case r.state == applied || r.escalatedAt.IsZero(): // the direct route has worked
+	case time.Since(r.escalatedAt) < slowAfter(v):
+		bypass.begin(v.Term)
 	}
 }
 
