@@ -42,11 +42,12 @@ func clusterCommand(p *cli.Program) *cobra.Command {
 		Use:   "transfer [NODE]",
 		Short: "Make another node the leader",
 		Long: `Make NODE the leader of the cluster. If you omit NODE, the cluster chooses one of the other nodes.
-Writes pause for a few milliseconds during the handover.
+Writes pause for a few milliseconds during the handover. If the leader is too faulty to hand over, the
+other nodes elect a new one without it.
 
-If the node is not responding, is lagging behind, or is being removed or replaced, the command exits
-with status 1 and the leader does not change. Exit status 4 means that the node may still take over,
-so check "demsctl cluster status" before you run the command again.`,
+If the node is not responding, is lagging behind, has been deposed, or is being removed or replaced, the
+command exits with status 1 and the leader does not change. Exit status 4 means that the node may still
+take over, so check "demsctl cluster status" before you run the command again.`,
 		Example: "  demsctl cluster transfer n2",
 		RunE: func(command *cobra.Command, arguments []string) error {
 			to := nodeID(strings.Join(arguments, "")) // at most one
