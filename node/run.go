@@ -244,7 +244,7 @@ func (n *Node) startRaft() error {
 
 // noteReplacedLeader records why this node has taken over from who, the leader of term.
 func (n *Node) noteReplacedLeader(who cluster.Incarnation, term uint64) {
-	if charge := n.judge.ChargeAgainst(term); charge != quorum.NoCharge {
+	if charge := n.judge.ChargeAgainst(term); charge != cluster.NoCharge {
 		n.manager.NoteDeposedLeader(who, term, charge)
 		return
 	}

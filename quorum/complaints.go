@@ -7,55 +7,12 @@ import (
 	"dems/cluster"
 )
 
-// Charge is the reason for a complaint about a leader.
-type Charge uint8
-
-// The charges. Their numbers are part of the protocol.
-const (
-	NoCharge      Charge = iota
-	FailsWrite           // a front end's batch or registration was not executed
-	FailsVerdict         // the follower's verdict was not executed
-	FailsExpiry          // something that was due, such as the expiry of a hold, did not happen
-	FailsIndex           // the follower was not told which entries are committed
-	DelaysWrites         // several writes were late
-	FailsTransfer        // an operator wants another leader, and the leader has not handed over
-	LastCharge    = FailsTransfer
-)
-
-// String completes the sentence "It lost leadership because ...".
-func (c Charge) String() string {
-	switch c {
-	case FailsWrite:
-		return "it did not get a valid write executed"
-	case FailsVerdict:
-		return "it did not record another node's verdict"
-	case FailsExpiry:
-		return "it did not expire holds, or open and close sales, on time"
-	case FailsIndex:
-		return "it did not tell the other nodes what was committed"
-	case DelaysWrites:
-		return "it kept delaying writes"
-	case FailsTransfer:
-		return "it did not hand over when an operator asked it to"
-	}
-	return "of an unknown reason"
-}
-
-// isFailure reports whether c says that something was not done at all.
-func (c Charge) isFailure() bool { return c != NoCharge && c != DelaysWrites && c != FailsTransfer }
-
-// Complaint is a follower's wish for another leader. The zero Complaint stands for none.
-type Complaint struct {
-	Against cluster.Suspicion // the leader and its term
-	Charge  Charge
-}
-
 // Deposes reports whether a majority of all voters complains about the leader and the term in against. complaints has
 // the current complaint of each node. The charges may differ.
-func Deposes(voters Voters, against cluster.Suspicion, complaints map[cluster.NodeID]Complaint) bool {
+func Deposes(voters Voters, against cluster.Suspicion, complaints map[cluster.NodeID]cluster.Complaint) bool {
 	var complainers []cluster.NodeID
 	for id, complaint := range complaints {
-		if complaint.Charge != NoCharge && complaint.Against == against && id != against.Leader {
+		if complaint.Charge != cluster.NoCharge && complaint.Against == against && id != against.Leader {
 			complainers = append(complainers, id)
 		}
 	}
@@ -87,7 +44,7 @@ type Complaints struct {
 }
 
 type overdueWrite struct {
-	charge Charge
+	charge cluster.Charge
 	delay  Delay
 	read   time.Time
 }
@@ -98,7 +55,7 @@ type timing struct {
 }
 
 // Waiting records the delay of a write that has not been executed yet. charge says what kind of write it is.
-func (c *Complaints) Waiting(charge Charge, delay Delay, now time.Time) {
+func (c *Complaints) Waiting(charge cluster.Charge, delay Delay, now time.Time) {
 	if delay.Excess < FailureMargin {
 		return
 	}
@@ -126,9 +83,9 @@ func (c *Complaints) Demand(now time.Time) { c.demanded = now }
 
 // Charge returns what the evidence shows at now, and the delay on which that rests. Deposals.Permits decides whether
 // the follower may complain about it.
-func (c *Complaints) Charge(now time.Time) (Charge, Delay) {
+func (c *Complaints) Charge(now time.Time) (cluster.Charge, Delay) {
 	if now.Sub(c.demanded) < demandMemory {
-		return FailsTransfer, Delay{}
+		return cluster.FailsTransfer, Delay{}
 	}
 	if now.Sub(c.overdue.read) < overdueMemory {
 		return c.overdue.charge, c.overdue.delay
@@ -145,7 +102,7 @@ func (c *Complaints) Charge(now time.Time) (Charge, Delay) {
 		}
 	}
 	if late < lateWrites || late*lateShare < len(c.timings) {
-		return NoCharge, Delay{}
+		return cluster.NoCharge, Delay{}
 	}
-	return DelaysWrites, Delay{Excess: SlowMargin, IsStrained: late-strained < lateWrites}
+	return cluster.DelaysWrites, Delay{Excess: SlowMargin, IsStrained: late-strained < lateWrites}
 }

@@ -17,8 +17,8 @@ func votersNamed(ids ...cluster.NodeID) (voters quorum.Voters) {
 	return voters
 }
 
-func complaintAbout(leader cluster.NodeID, term uint64, charge quorum.Charge) quorum.Complaint {
-	return quorum.Complaint{Against: cluster.Suspicion{Leader: leader, Term: term}, Charge: charge}
+func complaintAbout(leader cluster.NodeID, term uint64, charge cluster.Charge) cluster.Complaint {
+	return cluster.Complaint{Against: cluster.Suspicion{Leader: leader, Term: term}, Charge: charge}
 }
 
 func TestStopwatchAllowsForTheFollowersOwnEffort(t *testing.T) {
@@ -56,33 +56,33 @@ func TestBackloggedFollowerNeverFindsAWriteLate(t *testing.T) {
 
 func TestComplaintLastsOnlyWhileAWriteIsOverdue(t *testing.T) {
 	var evidence quorum.Complaints
-	expect := func(after time.Duration, want quorum.Charge) {
+	expect := func(after time.Duration, want cluster.Charge) {
 		t.Helper()
 		if got, _ := evidence.Charge(judgedAt.Add(after)); got != want {
 			t.Errorf("after %v: %q, want %q", after, got, want)
 		}
 	}
 
-	evidence.Waiting(quorum.FailsVerdict, quorum.Delay{Excess: quorum.FailureMargin - 1}, judgedAt)
-	expect(0, quorum.NoCharge)
+	evidence.Waiting(cluster.FailsVerdict, quorum.Delay{Excess: quorum.FailureMargin - 1}, judgedAt)
+	expect(0, cluster.NoCharge)
 
-	evidence.Waiting(quorum.FailsVerdict, quorum.Delay{Excess: quorum.FailureMargin}, judgedAt)
+	evidence.Waiting(cluster.FailsVerdict, quorum.Delay{Excess: quorum.FailureMargin}, judgedAt)
 	evidence.Executed(judgedAt, quorum.Delay{}, judgedAt) // another write excuses nothing
-	expect(0, quorum.FailsVerdict)
-	expect(time.Second, quorum.NoCharge)
+	expect(0, cluster.FailsVerdict)
+	expect(time.Second, cluster.NoCharge)
 }
 
 func TestSlowLeaderNeedsSeveralSeparateDelays(t *testing.T) {
 	for name, test := range map[string]struct {
 		late, onTime int
 		period       time.Duration // between the late writes, each of which takes 300 ms
-		want         quorum.Charge
+		want         cluster.Charge
 	}{
-		"five late writes":        {late: 5, period: time.Second, want: quorum.DelaysWrites},
+		"five late writes":        {late: 5, period: time.Second, want: cluster.DelaysWrites},
 		"four":                    {late: 4, period: time.Second},
 		"one stall":               {late: 20, period: time.Millisecond},
 		"spread over 12 seconds":  {late: 5, period: 3 * time.Second},
-		"every third write":       {late: 5, onTime: 10, period: time.Second, want: quorum.DelaysWrites},
+		"every third write":       {late: 5, onTime: 10, period: time.Second, want: cluster.DelaysWrites},
 		"fewer than one in three": {late: 5, onTime: 11, period: time.Second},
 	} {
 		var evidence quorum.Complaints
@@ -102,19 +102,19 @@ func TestSlowLeaderNeedsSeveralSeparateDelays(t *testing.T) {
 }
 
 func TestOnlyAMajorityOfAllVotersDeposes(t *testing.T) {
-	own := complaintAbout("n1", 2, quorum.FailsWrite)
+	own := complaintAbout("n1", 2, cluster.FailsWrite)
 	for name, test := range map[string]struct {
 		by        cluster.NodeID // complains besides n2
-		complaint quorum.Complaint
+		complaint cluster.Complaint
 		want      bool
 	}{
-		"the other follower": {"n3", complaintAbout("n1", 2, quorum.DelaysWrites), true},
-		"without a charge":   {"n3", complaintAbout("n1", 2, quorum.NoCharge), false},
-		"in another term":    {"n3", complaintAbout("n1", 1, quorum.FailsWrite), false},
+		"the other follower": {"n3", complaintAbout("n1", 2, cluster.DelaysWrites), true},
+		"without a charge":   {"n3", complaintAbout("n1", 2, cluster.NoCharge), false},
+		"in another term":    {"n3", complaintAbout("n1", 1, cluster.FailsWrite), false},
 		"a nonvoter":         {"n4", own, false},
 		"the leader itself":  {"n1", own, false},
 	} {
-		complaints := map[cluster.NodeID]quorum.Complaint{"n2": own, test.by: test.complaint}
+		complaints := map[cluster.NodeID]cluster.Complaint{"n2": own, test.by: test.complaint}
 		if got := quorum.Deposes(votersNamed("n1", "n2", "n3"), own.Against, complaints); got != test.want {
 			t.Errorf("%s: %t, want %t", name, got, test.want)
 		}

@@ -21,35 +21,7 @@ const (
 	lastPause  = 64 * time.Minute
 	// repeatMargin replaces FailureMargin once more leaders have been deposed than faults can explain.
 	repeatMargin = 2 * FailureMargin
-
-	// MaxDeposals limits how many deposals a node remembers and reports.
-	MaxDeposals = 64
 )
-
-// Outcome is what a deposal has shown. A later Outcome includes the earlier ones.
-type Outcome uint8
-
-// The outcomes. Their numbers are part of the protocol.
-const (
-	Uncured Outcome = iota // nothing shows that another leader does better
-	Cured                  // another leader has promptly executed the write that was overdue
-	Faulty                 // and the deposed leader had not merely stalled
-)
-
-// Deposal says that a majority has replaced a leader because of its complaints. It is no conviction: the node keeps its
-// data and its vote.
-type Deposal struct {
-	Complaint
-	Outcome Outcome
-	Age     time.Duration // servers exchange durations, because their clocks may differ
-}
-
-// LeaderReport is what a node tells other servers about the leaders that it has judged.
-type LeaderReport struct {
-	Uptime    time.Duration // of the node
-	Complaint Complaint     // its current one
-	Deposals  []Deposal     // those that still count
-}
 
 // Deposals is a server's memory of deposed leaders. It decides which nodes should not lead, and keeps a problem that
 // all nodes share from causing one election after another. The zero value is empty.
@@ -58,8 +30,8 @@ type Deposals struct {
 }
 
 type deposal struct {
-	Complaint
-	outcome  Outcome
+	cluster.Complaint
+	outcome  cluster.DeposalOutcome
 	at       time.Time
 	isLifted bool // the node has since restarted, or has left the cluster
 }
@@ -69,17 +41,17 @@ func (d *deposal) counts(now time.Time) bool {
 	switch {
 	case d.isLifted:
 		return false
-	case d.Charge == FailsTransfer:
+	case d.Charge == cluster.FailsTransfer:
 		return now.Sub(d.at) < transferMemory
 	}
-	return d.outcome == Faulty || now.Sub(d.at) < deposalMemory
+	return d.outcome == cluster.ProvenFaulty || now.Sub(d.at) < deposalMemory
 }
 
 // toleratedFaults returns how many of the voters may be faulty, but at least 1.
 func (v Voters) toleratedFaults() int { return max(1, len(v)-v.Majority()) }
 
 // Add records that the leader in complaint was deposed at the time at. It ignores a term that it already has.
-func (d *Deposals) Add(complaint Complaint, at time.Time) {
+func (d *Deposals) Add(complaint cluster.Complaint, at time.Time) {
 	position, isKnown := slices.BinarySearchFunc(d.all, complaint.Against.Term, func(known deposal, term uint64) int {
 		return cmp.Compare(known.Against.Term, term)
 	})
@@ -88,7 +60,7 @@ func (d *Deposals) Add(complaint Complaint, at time.Time) {
 	}
 	d.all = slices.Insert(d.all, position, deposal{Complaint: complaint, at: at})
 
-	if len(d.all) > MaxDeposals {
+	if len(d.all) > cluster.MaxDeposals {
 		oldest := max(0, slices.IndexFunc(d.all, func(known deposal) bool { return !known.counts(at) }))
 		d.all = slices.Delete(d.all, oldest, oldest+1)
 	}
@@ -100,7 +72,7 @@ func (d *Deposals) Withdraw(against cluster.Suspicion) {
 }
 
 // Conclude records the outcome of the deposal of the leader in against, if there was one.
-func (d *Deposals) Conclude(against cluster.Suspicion, outcome Outcome) {
+func (d *Deposals) Conclude(against cluster.Suspicion, outcome cluster.DeposalOutcome) {
 	for i := range d.all {
 		if known := &d.all[i]; known.Against == against {
 			known.outcome = max(known.outcome, outcome)
@@ -109,10 +81,10 @@ func (d *Deposals) Conclude(against cluster.Suspicion, outcome Outcome) {
 }
 
 // Current returns the deposals that count at now, oldest first.
-func (d *Deposals) Current(now time.Time) (current []Deposal) {
+func (d *Deposals) Current(now time.Time) (current []cluster.Deposal) {
 	for i := range d.all {
 		if known := &d.all[i]; known.counts(now) {
-			current = append(current, Deposal{Complaint: known.Complaint, Outcome: known.outcome, Age: now.Sub(known.at)})
+			current = append(current, cluster.Deposal{Complaint: known.Complaint, Outcome: known.outcome, Age: now.Sub(known.at)})
 		}
 	}
 	return current
@@ -120,7 +92,7 @@ func (d *Deposals) Current(now time.Time) (current []Deposal) {
 
 // Has reports whether the node id was deposed, so that any other node should be preferred as the leader.
 func (d *Deposals) Has(id cluster.NodeID, now time.Time) bool {
-	return slices.ContainsFunc(d.Current(now), func(known Deposal) bool { return known.Against.Leader == id })
+	return slices.ContainsFunc(d.Current(now), func(known cluster.Deposal) bool { return known.Against.Leader == id })
 }
 
 // Bars reports whether a voter should refuse the node id its vote. That holds only for the last few deposed leaders,
@@ -128,22 +100,22 @@ func (d *Deposals) Has(id cluster.NodeID, now time.Time) bool {
 func (d *Deposals) Bars(id cluster.NodeID, voters Voters, now time.Time) bool {
 	current := d.Current(now)
 	newest := current[max(0, len(current)-voters.toleratedFaults()):]
-	return slices.ContainsFunc(newest, func(known Deposal) bool { return known.Against.Leader == id })
+	return slices.ContainsFunc(newest, func(known cluster.Deposal) bool { return known.Against.Leader == id })
 }
 
 // Permits reports whether a follower may complain about charge, which rests on delay.
-func (d *Deposals) Permits(charge Charge, delay Delay, voters Voters, now time.Time) bool {
+func (d *Deposals) Permits(charge cluster.Charge, delay Delay, voters Voters, now time.Time) bool {
 	recent := 0
 	for _, known := range d.Current(now) {
-		if known.Charge != FailsTransfer && known.Age < deposalMemory {
+		if known.Charge != cluster.FailsTransfer && known.Age < deposalMemory {
 			recent++
 		}
 	}
 
 	switch {
-	case charge == NoCharge:
+	case charge == cluster.NoCharge:
 		return false
-	case charge == FailsTransfer:
+	case charge == cluster.FailsTransfer:
 		return true
 	case now.Before(d.pausedUntil(voters)):
 		return false
@@ -166,17 +138,17 @@ func (d *Deposals) pausedUntil(voters Voters) (until time.Time) {
 	var last time.Time // the end of the last pause, or a later deposal
 	for i := range d.all {
 		known := &d.all[i]
-		if !known.Charge.isFailure() {
+		if known.Charge == cluster.DelaysWrites || known.Charge == cluster.FailsTransfer { // no write has failed
 			continue
 		}
 
-		if known.outcome != Uncured || known.at.Sub(last) >= deposalMemory { // the earlier problem is over
+		if known.outcome != cluster.Uncured || known.at.Sub(last) >= deposalMemory { // the earlier problem is over
 			uncured = 0
 			pause = firstPause
 			until = time.Time{}
 		}
 		last = known.at
-		if known.outcome != Uncured {
+		if known.outcome != cluster.Uncured {
 			continue
 		}
 
@@ -192,8 +164,8 @@ func (d *Deposals) pausedUntil(voters Voters) (until time.Time) {
 
 // Learn adopts what a majority of the voters reports, so that no faulty node can invent a deposal or its outcome. It
 // also lifts the deposals of nodes that have restarted, or are no longer voters. The reports must be from about now.
-func (d *Deposals) Learn(voters Voters, reports map[cluster.NodeID]LeaderReport, now time.Time) {
-	versions := map[cluster.Suspicion][]Deposal{} // of each deposal, at most one for each voter
+func (d *Deposals) Learn(voters Voters, reports map[cluster.NodeID]cluster.LeaderReport, now time.Time) {
+	versions := map[cluster.Suspicion][]cluster.Deposal{} // of each deposal, at most one for each voter
 	for _, voter := range voters {
 		isSeen := map[cluster.Suspicion]bool{}
 		for _, reported := range reports[voter.Node].Deposals {
@@ -209,11 +181,11 @@ func (d *Deposals) Learn(voters Voters, reports map[cluster.NodeID]LeaderReport,
 			continue
 		}
 		// Both choices take the value that a majority has reached, so at least one correct voter has.
-		slices.SortStableFunc(all, func(a, b Deposal) int { return cmp.Compare(a.Age, b.Age) })
+		slices.SortStableFunc(all, func(a, b cluster.Deposal) int { return cmp.Compare(a.Age, b.Age) })
 		confirmed := all[voters.Majority()-1]
 		d.Add(confirmed.Complaint, now.Add(-confirmed.Age))
 
-		slices.SortFunc(all, func(a, b Deposal) int { return cmp.Compare(b.Outcome, a.Outcome) })
+		slices.SortFunc(all, func(a, b cluster.Deposal) int { return cmp.Compare(b.Outcome, a.Outcome) })
 		d.Conclude(against, all[voters.Majority()-1].Outcome)
 	}
 
@@ -232,7 +204,7 @@ func (d *Deposals) Problems(id cluster.NodeID, now time.Time) (problems []cluste
 	for _, known := range d.Current(now) {
 		switch {
 		case known.Against.Leader != id:
-		case known.Outcome == Faulty:
+		case known.Outcome == cluster.ProvenFaulty:
 			return []cluster.Problem{cluster.Problemf(cluster.CannotLead, "It lost leadership in term %d, because %s. "+
 				"The next leader succeeded, so this node is faulty, and leads only if no other node can. Keep its log for a "+
 				"bug report, and restart it. If the problem returns, check its hardware and its DEMS binary.",

@@ -15,7 +15,7 @@ var (
 )
 
 // deposalMinutes deposes a leader whenever that is permitted, for half an hour. It returns the minutes in which it did.
-func deposalMinutes(voters quorum.Voters, charge quorum.Charge, delay quorum.Delay, outcome quorum.Outcome) (minutes []int) {
+func deposalMinutes(voters quorum.Voters, charge cluster.Charge, delay quorum.Delay, outcome cluster.DeposalOutcome) (minutes []int) {
 	var deposals quorum.Deposals
 	for passed := time.Duration(0); passed < 30*time.Minute; passed += 2 * time.Second {
 		if now := judgedAt.Add(passed); deposals.Permits(charge, delay, voters, now) {
@@ -35,16 +35,16 @@ func TestProblemOfAllNodesCausesFewElections(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		voters  quorum.Voters
-		charge  quorum.Charge
+		charge  cluster.Charge
 		delay   quorum.Delay
-		outcome quorum.Outcome
+		outcome cluster.DeposalOutcome
 		want    []int
 	}{
-		"a bug on three nodes":    {threeVoters, quorum.FailsWrite, never, quorum.Uncured, []int{0, 1, 3, 7, 15}},
-		"a bug on five nodes":     {fiveVoters, quorum.FailsWrite, never, quorum.Uncured, []int{0, 0, 1, 1, 3, 3, 7, 7, 15, 15}},
-		"three slow nodes":        {threeVoters, quorum.DelaysWrites, late, quorum.Uncured, []int{0, 10, 20}},
-		"overload on three nodes": {threeVoters, quorum.FailsWrite, overloaded, quorum.Cured, []int{0, 10, 20}},
-		"overload on five nodes":  {fiveVoters, quorum.FailsWrite, overloaded, quorum.Cured, []int{0, 10, 20}},
+		"a bug on three nodes":    {threeVoters, cluster.FailsWrite, never, cluster.Uncured, []int{0, 1, 3, 7, 15}},
+		"a bug on five nodes":     {fiveVoters, cluster.FailsWrite, never, cluster.Uncured, []int{0, 0, 1, 1, 3, 3, 7, 7, 15, 15}},
+		"three slow nodes":        {threeVoters, cluster.DelaysWrites, late, cluster.Uncured, []int{0, 10, 20}},
+		"overload on three nodes": {threeVoters, cluster.FailsWrite, overloaded, cluster.Cured, []int{0, 10, 20}},
+		"overload on five nodes":  {fiveVoters, cluster.FailsWrite, overloaded, cluster.Cured, []int{0, 10, 20}},
 	} {
 		if got := deposalMinutes(test.voters, test.charge, test.delay, test.outcome); !slices.Equal(got, test.want) {
 			t.Errorf("%s: elections in the minutes %v, want %v", name, got, test.want)
@@ -54,27 +54,27 @@ func TestProblemOfAllNodesCausesFewElections(t *testing.T) {
 
 func TestCureEndsThePause(t *testing.T) {
 	var deposals quorum.Deposals
-	first, soon := complaintAbout("n1", 1, quorum.FailsWrite), judgedAt.Add(5*time.Second)
+	first, soon := complaintAbout("n1", 1, cluster.FailsWrite), judgedAt.Add(5*time.Second)
 	failing := quorum.Delay{Excess: 2 * time.Second}
 
 	deposals.Add(first, judgedAt)
-	if deposals.Permits(quorum.FailsWrite, failing, threeVoters, soon) {
+	if deposals.Permits(cluster.FailsWrite, failing, threeVoters, soon) {
 		t.Error("a second deposal is permitted without a cure")
 	}
-	if !deposals.Permits(quorum.FailsTransfer, quorum.Delay{}, threeVoters, soon) {
+	if !deposals.Permits(cluster.FailsTransfer, quorum.Delay{}, threeVoters, soon) {
 		t.Error("an operator has to wait for the end of the pause")
 	}
 
-	deposals.Conclude(first.Against, quorum.Cured)
-	if !deposals.Permits(quorum.FailsWrite, failing, threeVoters, soon) {
+	deposals.Conclude(first.Against, cluster.Cured)
+	if !deposals.Permits(cluster.FailsWrite, failing, threeVoters, soon) {
 		t.Error("after a cure, the next faulty leader may not be deposed")
 	}
 }
 
 func TestOnlyAsManyNodesAreBarredAsMayBeFaulty(t *testing.T) {
 	var deposals quorum.Deposals
-	deposals.Add(complaintAbout("n1", 1, quorum.FailsWrite), judgedAt)
-	deposals.Add(complaintAbout("n2", 2, quorum.FailsWrite), judgedAt)
+	deposals.Add(complaintAbout("n1", 1, cluster.FailsWrite), judgedAt)
+	deposals.Add(complaintAbout("n2", 2, cluster.FailsWrite), judgedAt)
 
 	if deposals.Bars("n1", threeVoters, judgedAt) || !deposals.Has("n1", judgedAt) || !deposals.Bars("n2", threeVoters, judgedAt) {
 		t.Error("of three voters, want n2 barred, and n1 only avoided")
@@ -85,15 +85,15 @@ func TestOnlyAsManyNodesAreBarredAsMayBeFaulty(t *testing.T) {
 }
 
 func TestDeposalIsLearnedOnlyFromAMajority(t *testing.T) {
-	type reports = map[cluster.NodeID]quorum.LeaderReport
-	reporting := func(outcomes ...quorum.Outcome) (report quorum.LeaderReport) {
+	type reports = map[cluster.NodeID]cluster.LeaderReport
+	reporting := func(outcomes ...cluster.DeposalOutcome) (report cluster.LeaderReport) {
 		for _, outcome := range outcomes {
-			deposal := quorum.Deposal{Complaint: complaintAbout("n1", 4, quorum.FailsWrite), Outcome: outcome, Age: time.Minute}
+			deposal := cluster.Deposal{Complaint: complaintAbout("n1", 4, cluster.FailsWrite), Outcome: outcome, Age: time.Minute}
 			report.Deposals = append(report.Deposals, deposal)
 		}
 		return report
 	}
-	faulty, cured := reporting(quorum.Faulty), reporting(quorum.Cured)
+	faulty, cured := reporting(cluster.ProvenFaulty), reporting(cluster.Cured)
 
 	for name, test := range map[string]struct {
 		reports reports
@@ -102,7 +102,7 @@ func TestDeposalIsLearnedOnlyFromAMajority(t *testing.T) {
 	}{
 		"both followers":         {reports{"n2": faulty, "n3": faulty}, 0, cluster.CannotLead},
 		"a year later":           {reports{"n2": faulty, "n3": faulty}, 365 * 24 * time.Hour, cluster.CannotLead},
-		"one follower, twice":    {reports{"n2": reporting(quorum.Faulty, quorum.Faulty)}, 0, ""},
+		"one follower, twice":    {reports{"n2": reporting(cluster.ProvenFaulty, cluster.ProvenFaulty)}, 0, ""},
 		"one, and a nonvoter":    {reports{"n2": faulty, "n4": faulty}, 0, ""},
 		"one exaggerates":        {reports{"n2": faulty, "n3": cured}, 0, cluster.Deposed},
 		"a stall, long ago":      {reports{"n2": cured, "n3": cured}, 9 * time.Minute, ""},

@@ -7,7 +7,6 @@ import (
 
 	"dems/cluster"
 	"dems/internal/peer/replica"
-	"dems/quorum"
 )
 
 var timeWriteRPC = command("time write", entryFields, replica.Server.TimeWrite)
@@ -22,7 +21,7 @@ func (r *Replica) TimeWrite(ctx context.Context, entry []byte) error {
 var consultRPC = unary("consult", complaintFields, leaderReportFields, replica.Server.Consult)
 
 // Consult returns the node's complaint about its leader, and the deposals that it knows. own is the caller's complaint.
-func (r *Replica) Consult(ctx context.Context, own quorum.Complaint) (quorum.LeaderReport, error) {
+func (r *Replica) Consult(ctx context.Context, own cluster.Complaint) (cluster.LeaderReport, error) {
 	return consultRPC.ask(ctx, r, own)
 }
 
@@ -34,18 +33,18 @@ func (r *Replica) Depose(ctx context.Context, demand replica.Demand) error {
 	return err
 }
 
-func complaintFields(c *cluster.Codec, complaint *quorum.Complaint) {
+func complaintFields(c *cluster.Codec, complaint *cluster.Complaint) {
 	c.AnyNode(&complaint.Against.Leader)
 	c.Uint(&complaint.Against.Term)
 	cluster.Byte(c, &complaint.Charge) // a later version may know more charges
 }
 
-func leaderReportFields(c *cluster.Codec, report *quorum.LeaderReport) {
+func leaderReportFields(c *cluster.Codec, report *cluster.LeaderReport) {
 	ageField(c, &report.Uptime)
 	complaintFields(c, &report.Complaint)
-	cluster.List(c, &report.Deposals, quorum.MaxDeposals, 5, func(c *cluster.Codec, deposal *quorum.Deposal) {
+	cluster.List(c, &report.Deposals, cluster.MaxDeposals, 5, func(c *cluster.Codec, deposal *cluster.Deposal) {
 		complaintFields(c, &deposal.Complaint)
-		cluster.Integer(c, &deposal.Outcome, int(quorum.Faulty))
+		cluster.Integer(c, &deposal.Outcome, int(cluster.ProvenFaulty))
 		ageField(c, &deposal.Age)
 	})
 }

@@ -199,7 +199,7 @@ func (m *Manager) NoteSilentLeader(who cluster.Incarnation, term uint64) {
 }
 
 // NoteDeposedLeader is like NoteSilentLeader, for a leader about which a majority has complained because of charge.
-func (m *Manager) NoteDeposedLeader(who cluster.Incarnation, term uint64, charge quorum.Charge) {
+func (m *Manager) NoteDeposedLeader(who cluster.Incarnation, term uint64, charge cluster.Charge) {
 	m.noteChange(who, cluster.SuspicionIncident, fmt.Sprintf("was deposed in term %d, because %s", term, charge))
 }
 

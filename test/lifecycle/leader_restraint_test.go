@@ -7,7 +7,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/quorum"
 	"dems/test/faultnet"
 )
 
@@ -87,7 +86,7 @@ func TestMinorityCannotDeposeTheLeader(t *testing.T) {
 		f.liars.Store(followers[0], true)
 		f.demandFrom(followers[1])
 		for _, id := range followers[:2] {
-			if report, err := f.Replica(id).Consult(f.t.Context(), quorum.Complaint{}); report.Complaint.Charge == quorum.NoCharge {
+			if report, err := f.Replica(id).Consult(f.t.Context(), cluster.Complaint{}); report.Complaint.Charge == cluster.NoCharge {
 				f.t.Fatalf("%s does not complain: %v", id, err)
 			}
 		}

@@ -144,12 +144,12 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 func (c *Checker) askForDeposals(ctx context.Context) (deposals quorum.Deposals) {
 	ctx, cancel := context.WithTimeout(ctx, members.PollTimeout)
 	defer cancel()
-	consult := func(ctx context.Context, n *members.Node) (quorum.LeaderReport, error) {
-		return n.Replica.Consult(ctx, quorum.Complaint{})
+	consult := func(ctx context.Context, n *members.Node) (cluster.LeaderReport, error) {
+		return n.Replica.Consult(ctx, cluster.Complaint{})
 	}
 
 	view, asked := c.Members.View(), time.Now()
-	reports := map[cluster.NodeID]quorum.LeaderReport{}
+	reports := map[cluster.NodeID]cluster.LeaderReport{}
 	for n, got := range members.All(ctx, c.Workers, view.Voters, consult) {
 		if got.Err == nil {
 			reports[n.Name()] = got.Value

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"dems/cluster"
-	"dems/quorum"
 )
 
 // LeaderJudge is a replica that judges its leader by what that leader gets done. Package quorum has the rules.
@@ -15,7 +14,7 @@ type LeaderJudge interface {
 	TimeWrite(ctx context.Context, entry []byte) error
 	// Consult returns the node's current complaint, and the deposals that it knows. own is the caller's complaint, if
 	// the caller is a node that has one.
-	Consult(ctx context.Context, own quorum.Complaint) (quorum.LeaderReport, error)
+	Consult(ctx context.Context, own cluster.Complaint) (cluster.LeaderReport, error)
 	// Depose makes a follower complain about its leader on behalf of an operator, whose token the call must carry. It
 	// doesn't wait for the election.
 	Depose(ctx context.Context, demand Demand) error
@@ -31,8 +30,8 @@ var errNoJudge = lack("does not judge its leader")
 
 func (unable) TimeWrite(context.Context, []byte) error { return errNoJudge }
 
-func (unable) Consult(context.Context, quorum.Complaint) (quorum.LeaderReport, error) {
-	return quorum.LeaderReport{}, errNoJudge
+func (unable) Consult(context.Context, cluster.Complaint) (cluster.LeaderReport, error) {
+	return cluster.LeaderReport{}, errNoJudge
 }
 
 func (unable) Depose(context.Context, Demand) error { return errNoJudge }

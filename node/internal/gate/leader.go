@@ -8,7 +8,6 @@ import (
 	"dems/cluster"
 	"dems/internal/peer/replica"
 	"dems/node/internal/decoding"
-	"dems/quorum"
 	"dems/transport"
 )
 
@@ -43,9 +42,9 @@ func (g *Gate) TimeWrite(ctx context.Context, entry []byte) error {
 }
 
 // Consult implements replica.LeaderJudge.
-func (g *Gate) Consult(ctx context.Context, theirs quorum.Complaint) (quorum.LeaderReport, error) {
+func (g *Gate) Consult(ctx context.Context, theirs cluster.Complaint) (cluster.LeaderReport, error) {
 	if role, _, _ := transport.Caller(ctx); role != transport.RoleNode {
-		theirs = quorum.Complaint{}
+		theirs = cluster.Complaint{}
 	}
 	return g.Judge.Report(theirs), nil
 }

@@ -30,7 +30,7 @@ const (
 type consultation struct {
 	isOpen bool
 	asked  time.Time // when the last question was sent
-	report quorum.LeaderReport
+	report cluster.LeaderReport
 	heard  time.Time // when report arrived
 }
 
@@ -46,7 +46,7 @@ func (j *Judge) complain() {
 		}
 
 		own := j.complaint(voters)
-		if own.Charge == quorum.NoCharge {
+		if own.Charge == cluster.NoCharge {
 			pause = sharingInterval
 			// The deposed leader, a node that didn't complain, and one that has restarted learn of a deposal only by asking.
 			if time.Since(termBegan) < sharingTime || j.knowsDeposals() {
@@ -67,35 +67,35 @@ func (j *Judge) complain() {
 }
 
 // complaint returns this node's current complaint, or the zero Complaint.
-func (j *Judge) complaint(voters quorum.Voters) quorum.Complaint {
+func (j *Judge) complaint(voters quorum.Voters) cluster.Complaint {
 	leader, isFollower := j.config.Raft.Member().Following()
 
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.deposing.Charge != quorum.NoCharge { // the others may not have seen the majority yet
+	if j.deposing.Charge != cluster.NoCharge { // the others may not have seen the majority yet
 		return j.deposing
 	}
 	if !isFollower {
-		return quorum.Complaint{}
+		return cluster.Complaint{}
 	}
 
 	charge, delay := j.evidenceLocked(leader).Charge(time.Now())
 	if j.deposals.Permits(charge, delay, voters, time.Now()) {
-		return quorum.Complaint{Against: leader, Charge: charge}
+		return cluster.Complaint{Against: leader, Charge: charge}
 	}
-	if charge != quorum.NoCharge {
+	if charge != cluster.NoCharge {
 		j.restrained.Occur(j.config.Logger, slog.LevelWarn, "writes are slow or failing under this leader, too, so the nodes may "+
 			"be overloaded or share a bug; the leader stays for now", "leader", leader.Leader, "because", charge.String())
 	}
-	return quorum.Complaint{}
+	return cluster.Complaint{}
 }
 
 // complaints returns the current complaint of each node that is known to have one. own is this node's.
-func (j *Judge) complaints(own quorum.Complaint) map[cluster.NodeID]quorum.Complaint {
+func (j *Judge) complaints(own cluster.Complaint) map[cluster.NodeID]cluster.Complaint {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 
-	complaints := map[cluster.NodeID]quorum.Complaint{j.config.Self: own}
+	complaints := map[cluster.NodeID]cluster.Complaint{j.config.Self: own}
 	for id, peer := range j.peers {
 		if time.Since(peer.heard) < consultTimeout {
 			complaints[id] = peer.report.Complaint
@@ -111,7 +111,7 @@ func (j *Judge) knowsDeposals() bool {
 }
 
 // depose replaces the leader in own, about which a majority complains.
-func (j *Judge) depose(own quorum.Complaint) {
+func (j *Judge) depose(own cluster.Complaint) {
 	j.config.Logger.Warn("a majority complains about the leader, so another one is being elected",
 		"topic", "election", "leader", own.Against.Leader, "term", own.Against.Term, "because", own.Charge.String())
 
@@ -123,7 +123,7 @@ func (j *Judge) depose(own quorum.Complaint) {
 	hasEnded := j.config.Raft.Member().Depose(j.config.Work, own.Against)
 
 	j.mu.Lock()
-	j.deposing = quorum.Complaint{}
+	j.deposing = cluster.Complaint{}
 	if !hasEnded {
 		j.deposals.Withdraw(own.Against)
 	}
@@ -136,7 +136,7 @@ func (j *Judge) depose(own quorum.Complaint) {
 
 // consultAll asks each other voter for its report, unless it is being asked or was asked within pause. It doesn't wait,
 // because a faulty node may never respond. own is this node's complaint.
-func (j *Judge) consultAll(voters quorum.Voters, own quorum.Complaint, pause time.Duration) {
+func (j *Judge) consultAll(voters quorum.Voters, own cluster.Complaint, pause time.Duration) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 
@@ -157,7 +157,7 @@ func (j *Judge) consultAll(voters quorum.Voters, own quorum.Complaint, pause tim
 }
 
 // consult asks the node id for its report, stores that in peer, and learns from the recent reports of all voters.
-func (j *Judge) consult(id cluster.NodeID, peer *consultation, own quorum.Complaint) {
+func (j *Judge) consult(id cluster.NodeID, peer *consultation, own cluster.Complaint) {
 	report, err := j.ask(j.config.Work, id, own)
 	voters := j.config.State.Voters()
 
@@ -170,26 +170,26 @@ func (j *Judge) consult(id cluster.NodeID, peer *consultation, own quorum.Compla
 	now := time.Now()
 	peer.report = report
 	peer.heard = now
-	if report.Complaint.Charge != quorum.NoCharge && own.Charge != quorum.NoCharge {
+	if report.Complaint.Charge != cluster.NoCharge && own.Charge != cluster.NoCharge {
 		j.wake.Set()
 	}
 
-	reports := map[cluster.NodeID]quorum.LeaderReport{
+	reports := map[cluster.NodeID]cluster.LeaderReport{
 		j.config.Self: {Uptime: now.Sub(j.started), Deposals: j.deposals.Current(now)},
 	}
 	for id, peer := range j.peers {
 		if age := now.Sub(peer.heard); age < consultTimeout {
-			reports[id] = quorum.LeaderReport{Uptime: peer.report.Uptime + age, Deposals: peer.report.Deposals}
+			reports[id] = cluster.LeaderReport{Uptime: peer.report.Uptime + age, Deposals: peer.report.Deposals}
 		}
 	}
 	j.deposals.Learn(voters, reports, now)
 }
 
 // ask returns the report of the node id. own is this node's complaint.
-func (j *Judge) ask(ctx context.Context, id cluster.NodeID, own quorum.Complaint) (quorum.LeaderReport, error) {
+func (j *Judge) ask(ctx context.Context, id cluster.NodeID, own cluster.Complaint) (cluster.LeaderReport, error) {
 	peer := j.config.Peers.Server(id)
 	if peer == nil {
-		return quorum.LeaderReport{}, errors.New("the node has left the cluster")
+		return cluster.LeaderReport{}, errors.New("the node has left the cluster")
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, consultTimeout+j.config.Tolerance)
@@ -198,17 +198,17 @@ func (j *Judge) ask(ctx context.Context, id cluster.NodeID, own quorum.Complaint
 }
 
 // Report returns what this node tells other servers. theirs is the complaint of the voter that asks, if any.
-func (j *Judge) Report(theirs quorum.Complaint) quorum.LeaderReport {
+func (j *Judge) Report(theirs cluster.Complaint) cluster.LeaderReport {
 	// Usually only one node needs the commit index, so its complaint could never find a majority. This node doesn't take
 	// its word, but tries for itself.
 	leader, _ := j.config.Raft.Member().Following()
-	if theirs.Charge == quorum.FailsIndex && theirs.Against == leader {
+	if theirs.Charge == cluster.FailsIndex && theirs.Against == leader {
 		j.TimeLeaderIndex()
 	}
 
-	report := quorum.LeaderReport{Uptime: time.Since(j.started), Complaint: j.complaint(j.config.State.Voters())}
+	report := cluster.LeaderReport{Uptime: time.Since(j.started), Complaint: j.complaint(j.config.State.Voters())}
 	if j.config.Lies != nil && j.config.Lies() {
-		report.Complaint = quorum.Complaint{Against: leader, Charge: quorum.FailsWrite}
+		report.Complaint = cluster.Complaint{Against: leader, Charge: cluster.FailsWrite}
 	}
 	term := j.config.Raft.Member().Term()
 

@@ -42,16 +42,17 @@ type Judge struct {
 	wake    wait.Signal // wakes Run
 	timing  atomic.Bool // timers is not empty; spares Executed the lock
 
+	goroutines sync.WaitGroup // see goLocked
+
 	complaining condition.Condition // limits the log lines about this node's complaints
 	restrained  condition.Condition // limits those about complaints that it withholds
 
 	mu         sync.Mutex
 	hasStopped bool // Run is waiting for goroutines, so no more may start
-	goroutines sync.WaitGroup
 	timers     []*timer
 	leader     cluster.Suspicion // the leader that evidence is about
 	evidence   quorum.Complaints
-	deposing   quorum.Complaint // this node's complaint while a majority is replacing that leader
+	deposing   cluster.Complaint // this node's complaint while a majority is replacing that leader
 	deposals   quorum.Deposals
 	peers      map[cluster.NodeID]*consultation
 }
@@ -110,8 +111,8 @@ func (j *Judge) IsBarred(id cluster.NodeID) bool {
 	return j.deposals.Bars(id, voters, time.Now())
 }
 
-// ChargeAgainst returns why the leader of term was deposed, or quorum.NoCharge if it wasn't.
-func (j *Judge) ChargeAgainst(term uint64) quorum.Charge {
+// ChargeAgainst returns why the leader of term was deposed, or cluster.NoCharge if it wasn't.
+func (j *Judge) ChargeAgainst(term uint64) cluster.Charge {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, deposal := range j.deposals.Current(time.Now()) {
@@ -119,5 +120,5 @@ func (j *Judge) ChargeAgainst(term uint64) quorum.Charge {
 			return deposal.Charge
 		}
 	}
-	return quorum.NoCharge
+	return cluster.NoCharge
 }

@@ -9,7 +9,6 @@ import (
 	"dems/fsm"
 	"dems/internal/peer/replica"
 	"dems/internal/wait"
-	"dems/quorum"
 )
 
 // expiryInterval is how often a follower checks whether something is due.
@@ -53,7 +52,7 @@ func (j *Judge) Executed(entry []byte, applied fsm.Applied) {
 // checked that a correct leader accepts it.
 func (j *Judge) TimeWrite(ctx context.Context, owner string, entry []byte, decoded *cluster.Entry) error {
 	t, err := j.start(task{
-		id: idOf(decoded.Kind, decoded.Batch.Session, decoded.Batch.Number, entry), charge: quorum.FailsWrite,
+		id: idOf(decoded.Kind, decoded.Batch.Session, decoded.Batch.Number, entry), charge: cluster.FailsWrite,
 		owner: owner, mayBeUnderWay: true, attempt: proposing(entry),
 	})
 	if err != nil {
@@ -93,7 +92,7 @@ func (t *timer) await(ctx context.Context) error {
 // ProposeVerdict sends entry, this node's verdict, to the leader, and returns when this node has executed it. It fails
 // unless this node is a follower. After an UnknownOutcome, the verdict is still being sent and timed.
 func (j *Judge) ProposeVerdict(ctx context.Context, entry []byte) error {
-	t, err := j.start(task{id: idOf(cluster.VerdictEntry, 0, 0, entry), charge: quorum.FailsVerdict, attempt: proposing(entry)})
+	t, err := j.start(task{id: idOf(cluster.VerdictEntry, 0, 0, entry), charge: cluster.FailsVerdict, attempt: proposing(entry)})
 	if err != nil {
 		return err
 	}
@@ -104,7 +103,7 @@ func (j *Judge) ProposeVerdict(ctx context.Context, entry []byte) error {
 // and cannot recognise a front end's new session.
 func (j *Judge) TimeLeaderIndex() {
 	_, _ = j.start(task{ // without a leader, there is nobody to judge
-		charge: quorum.FailsIndex,
+		charge: cluster.FailsIndex,
 		attempt: func(ctx context.Context, leader replica.Server) progress {
 			if _, err := leader.ReadIndex(ctx); err != nil {
 				return pending
@@ -127,7 +126,7 @@ func (j *Judge) watchExpiries() {
 		}
 
 		_, _ = j.start(task{ // after an error, the next round tries again
-			id: idOf(cluster.TimeEntry, 0, 0, nil), charge: quorum.FailsExpiry,
+			id: idOf(cluster.TimeEntry, 0, 0, nil), charge: cluster.FailsExpiry,
 			attempt: func(ctx context.Context, leader replica.Server) progress {
 				if next, found := j.config.State.NextDue(); !found || !next.Equal(due) { // a batch has dealt with it
 					return proven

@@ -36,8 +36,8 @@ var (
 // task is something that a correct leader carries out promptly.
 type task struct {
 	id     taskID
-	charge quorum.Charge // if the leader doesn't
-	owner  string        // the front end that has asked for it; "" for this node
+	charge cluster.Charge // if the leader doesn't
+	owner  string         // the front end that has asked for it; "" for this node
 	// mayBeUnderWay says that the leader has probably received the task from somebody else.
 	mayBeUnderWay bool
 	attempt       func(ctx context.Context, leader replica.Server) progress // asks leader once
@@ -187,7 +187,7 @@ func (j *Judge) measure(ctx context.Context, t *timer, watch *quorum.Stopwatch) 
 		j.mu.Lock()
 		if evidence := j.evidenceLocked(t.leader); !isDone {
 			evidence.Waiting(t.charge, delay, read)
-		} else if t.charge == quorum.FailsWrite { // only these delays are waits of customers
+		} else if t.charge == cluster.FailsWrite { // only these delays are waits of customers
 			evidence.Executed(watch.Started, delay, read)
 		}
 		j.mu.Unlock()
@@ -209,7 +209,7 @@ func (j *Judge) conclude(ctx context.Context, t *timer, began time.Time) {
 		return
 	}
 	j.mu.Lock()
-	j.deposals.Conclude(t.leader, quorum.Cured)
+	j.deposals.Conclude(t.leader, cluster.Cured)
 	j.mu.Unlock()
 
 	// A leader that responded promptly was running, and didn't do its work. One that never responds hangs. In between, it
@@ -222,12 +222,12 @@ func (j *Judge) conclude(ctx context.Context, t *timer, began time.Time) {
 
 	// A node that doesn't respond at all may be frozen or cut off. One of an older version cannot report its restart,
 	// so its problem would never clear.
-	if _, err := j.ask(ctx, t.leader.Leader, quorum.Complaint{}); err != nil {
+	if _, err := j.ask(ctx, t.leader.Leader, cluster.Complaint{}); err != nil {
 		return
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.deposals.Conclude(t.leader, quorum.Faulty)
+	j.deposals.Conclude(t.leader, cluster.ProvenFaulty)
 }
 
 // isCured reports whether a later leader gets the task of t done promptly. A slow success is no cure: if all nodes
