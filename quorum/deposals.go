@@ -19,8 +19,12 @@ const (
 	// lastPause.
 	firstPause = time.Minute
 	lastPause  = 64 * time.Minute
-	// repeatMargin replaces FailureMargin once more leaders have been deposed than faults can explain.
-	repeatMargin = 2 * FailureMargin
+	// Once more leaders have been deposed than faults can explain, repeatMargin replaces FailureMargin. A follower that is
+	// slow itself waits for strainedMargin, half of a request's default deadline.
+	repeatMargin   = 2 * FailureMargin
+	strainedMargin = 5 * FailureMargin
+	// electionMemory is how long after its deposal a node is barred in any case, so that it loses the next election.
+	electionMemory = 10 * time.Second
 )
 
 // Deposals is a server's memory of deposed leaders. It decides which nodes should not lead, and keeps a problem that
@@ -95,12 +99,26 @@ func (d *Deposals) Has(id cluster.NodeID, now time.Time) bool {
 	return slices.ContainsFunc(d.Current(now), func(known cluster.Deposal) bool { return known.Against.Leader == id })
 }
 
-// Bars reports whether a voter should refuse the node id its vote. That holds only for the last few deposed leaders,
-// as many as may be faulty. After a problem that all nodes share, no candidate would otherwise be left.
+// Bars reports whether a voter should refuse the node id its vote. That holds for a leader that was just deposed, and
+// for as many others as may be faulty. After a problem that all nodes share, no candidate would otherwise be left.
 func (d *Deposals) Bars(id cluster.NodeID, voters Voters, now time.Time) bool {
-	current := d.Current(now)
-	newest := current[max(0, len(current)-voters.toleratedFaults()):]
-	return slices.ContainsFunc(newest, func(known cluster.Deposal) bool { return known.Against.Leader == id })
+	isProven := func(known cluster.Deposal) int {
+		if known.Outcome == cluster.ProvenFaulty {
+			return 1
+		}
+		return 0
+	}
+	ranked := d.Current(now) // the most suspect first
+	slices.SortFunc(ranked, func(a, b cluster.Deposal) int {
+		return cmp.Or(cmp.Compare(isProven(b), isProven(a)), cmp.Compare(b.Against.Term, a.Against.Term))
+	})
+
+	for rank, known := range ranked {
+		if known.Against.Leader == id && (rank < voters.toleratedFaults() || known.Age < electionMemory) {
+			return true
+		}
+	}
+	return false
 }
 
 // Permits reports whether a follower may complain about charge, which rests on delay.
@@ -126,6 +144,9 @@ func (d *Deposals) Permits(charge cluster.Charge, delay Delay, voters Voters, no
 	}
 	// Overload delays writes under every leader, and each election would only add to it. Another one is justified only
 	// if a request is about to fail.
+	if delay.IsStrained {
+		return delay.Excess >= strainedMargin
+	}
 	return delay.Excess >= repeatMargin
 }
 
@@ -142,13 +163,17 @@ func (d *Deposals) pausedUntil(voters Voters) (until time.Time) {
 			continue
 		}
 
-		if known.outcome != cluster.Uncured || known.at.Sub(last) >= deposalMemory { // the earlier problem is over
+		// Under overload, each new leader starts with empty queues, and so seems to cure its predecessor's delay. Only the
+		// first such cure counts.
+		isFirst := known.at.Sub(last) >= deposalMemory
+		isCured := known.outcome == cluster.ProvenFaulty || known.outcome == cluster.Cured && isFirst
+		if isFirst || isCured { // the earlier problem is over
 			uncured = 0
 			pause = firstPause
 			until = time.Time{}
 		}
 		last = known.at
-		if known.outcome != cluster.Uncured {
+		if isCured {
 			continue
 		}
 

@@ -31,7 +31,7 @@ func deposalMinutes(voters quorum.Voters, charge cluster.Charge, delay quorum.De
 func TestProblemOfAllNodesCausesFewElections(t *testing.T) {
 	never := quorum.Delay{Excess: 5 * time.Second}
 	late := quorum.Delay{Excess: quorum.SlowMargin}
-	overloaded := quorum.Delay{Excess: 1500 * time.Millisecond, IsStrained: true}
+	overloaded := quorum.Delay{Excess: 4 * time.Second, IsStrained: true}
 
 	for name, test := range map[string]struct {
 		voters  quorum.Voters
@@ -42,6 +42,7 @@ func TestProblemOfAllNodesCausesFewElections(t *testing.T) {
 	}{
 		"a bug on three nodes":    {threeVoters, cluster.FailsWrite, never, cluster.Uncured, []int{0, 1, 3, 7, 15}},
 		"a bug on five nodes":     {fiveVoters, cluster.FailsWrite, never, cluster.Uncured, []int{0, 0, 1, 1, 3, 3, 7, 7, 15, 15}},
+		"cures that don't last":   {threeVoters, cluster.FailsWrite, never, cluster.Cured, []int{0, 0, 1, 3, 7, 15}},
 		"three slow nodes":        {threeVoters, cluster.DelaysWrites, late, cluster.Uncured, []int{0, 10, 20}},
 		"overload on three nodes": {threeVoters, cluster.FailsWrite, overloaded, cluster.Cured, []int{0, 10, 20}},
 		"overload on five nodes":  {fiveVoters, cluster.FailsWrite, overloaded, cluster.Cured, []int{0, 10, 20}},
@@ -71,16 +72,33 @@ func TestCureEndsThePause(t *testing.T) {
 	}
 }
 
-func TestOnlyAsManyNodesAreBarredAsMayBeFaulty(t *testing.T) {
-	var deposals quorum.Deposals
-	deposals.Add(complaintAbout("n1", 1, cluster.FailsWrite), judgedAt)
-	deposals.Add(complaintAbout("n2", 2, cluster.FailsWrite), judgedAt)
+func TestOnlyAsManyNodesStayBarredAsMayBeFaulty(t *testing.T) {
+	for name, test := range map[string]struct {
+		voters  quorum.Voters
+		outcome cluster.DeposalOutcome // of the deposal of n1, which n2's follows
+		after   time.Duration
+		want    []cluster.NodeID
+	}{
+		"during the election":    {threeVoters, cluster.ProvenFaulty, 0, []cluster.NodeID{"n1", "n2"}},
+		"the later of two":       {threeVoters, cluster.Cured, time.Minute, []cluster.NodeID{"n2"}},
+		"the one that is faulty": {threeVoters, cluster.ProvenFaulty, time.Minute, []cluster.NodeID{"n1"}},
+		"two of five":            {fiveVoters, cluster.Cured, time.Minute, []cluster.NodeID{"n1", "n2"}},
+	} {
+		var deposals quorum.Deposals
+		first := complaintAbout("n1", 1, cluster.FailsWrite)
+		deposals.Add(first, judgedAt)
+		deposals.Conclude(first.Against, test.outcome)
+		deposals.Add(complaintAbout("n2", 2, cluster.FailsWrite), judgedAt)
 
-	if deposals.Bars("n1", threeVoters, judgedAt) || !deposals.Has("n1", judgedAt) || !deposals.Bars("n2", threeVoters, judgedAt) {
-		t.Error("of three voters, want n2 barred, and n1 only avoided")
-	}
-	if !deposals.Bars("n1", fiveVoters, judgedAt) || deposals.Bars("n3", fiveVoters, judgedAt) {
-		t.Error("of five voters, want n1 barred, and n3 not")
+		var barred []cluster.NodeID
+		for _, voter := range test.voters {
+			if deposals.Bars(voter.Node, test.voters, judgedAt.Add(test.after)) {
+				barred = append(barred, voter.Node)
+			}
+		}
+		if !slices.Equal(barred, test.want) {
+			t.Errorf("%s: %v are barred, want %v", name, barred, test.want)
+		}
 	}
 }
 
