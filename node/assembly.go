@@ -87,7 +87,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 	n.state = state.New(node, config.Cities, marker.Backup, phase, bugs.NewWatch(config.Logger))
 	n.judge = stopwatch.New(stopwatch.Config{
 		Self: config.ID, Tolerance: config.PauseTolerance, Logger: config.Logger, Work: phase.Work, Raft: n.raft,
-		Clock: n.clock, Peers: n.peers, State: n.state, Lies: config.Complains,
+		Clock: n.clock, Peers: n.peers, State: n.state, IsReady: phase.Ready.Load, Lies: config.Complains,
 	})
 	n.manager = repair.New(repair.Config{
 		ID: config.ID, Incarnation: node.Number, Node: self, Directory: n.peers, Logger: config.Logger,

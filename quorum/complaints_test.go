@@ -30,6 +30,7 @@ func TestStopwatchAllowsForTheFollowersOwnEffort(t *testing.T) {
 	}{
 		"no effort":        {want: quorum.Delay{Excess: 1000 * ms}},
 		"distance":         {effort: quorum.Effort{RoundTrip: 80 * ms}, want: quorum.Delay{Excess: 760 * ms}},
+		"a large write":    {effort: quorum.Effort{Bytes: 1_000_000}, want: quorum.Delay{Excess: 700 * ms}},
 		"a slow disk":      {effort: quorum.Effort{Disk: 100 * ms}, want: quorum.Delay{Excess: 400 * ms, IsStrained: true}}, // two writes
 		"a long execution": {effort: quorum.Effort{Execution: 400 * ms}, want: quorum.Delay{Excess: -200 * ms, IsStrained: true}},
 		"its own pause":    {effort: quorum.Effort{Pause: 300 * ms}, want: quorum.Delay{Excess: 100 * ms, IsStrained: true}},

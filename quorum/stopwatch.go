@@ -16,6 +16,8 @@ const (
 	allowanceFactor = 3
 	// writesPerCommit is how many consecutive disk writes an entry needs: the leader's, and then the follower's.
 	writesPerCommit = 2
+	// byteTime is how long one byte of an entry may take to cross the network and to be decoded: 10 MB a second.
+	byteTime = 100 * time.Nanosecond
 	// strainLimit is the allowance, without the network's share, from which a follower counts as strained.
 	strainLimit = 100 * time.Millisecond
 )
@@ -24,6 +26,7 @@ const (
 // cannot inflate.
 type Effort struct {
 	RoundTrip    time.Duration // of a packet to the leader
+	Bytes        int           // of the write
 	Disk         time.Duration // of the slowest recent or running write to the follower's log
 	Execution    time.Duration // of the slowest recent or running execution of entries
 	Pause        time.Duration // for which the follower's process has just been held up
@@ -32,7 +35,8 @@ type Effort struct {
 
 // Allowance returns how long a correct leader may take to get a write executed, on a machine like the follower's.
 func (e Effort) Allowance() time.Duration {
-	return allowanceFactor * (e.RoundTrip + writesPerCommit*e.Disk + e.Execution + e.Pause)
+	network := e.RoundTrip + time.Duration(e.Bytes)*byteTime
+	return allowanceFactor * (network + writesPerCommit*e.Disk + e.Execution + e.Pause)
 }
 
 // Delay is the time that a leader has added to a write.
@@ -67,7 +71,9 @@ func (s *Stopwatch) Read(now time.Time, effort Effort) Delay {
 	}
 	s.allowance = max(s.allowance, effort.Allowance())
 
-	effort.RoundTrip = 0 // distance is no sign of overload
+	// Neither distance nor size is a sign of overload.
+	effort.RoundTrip = 0
+	effort.Bytes = 0
 	s.isStrained = s.isStrained || effort.Allowance() >= strainLimit
 
 	return Delay{Excess: now.Sub(s.Started) - s.allowance - s.Tolerance, IsStrained: s.isStrained}

@@ -13,16 +13,17 @@ import (
 // inbox passes the messages of peers to Raft, one at a time, and applies the corrections for incoming messages.
 // Only the goroutine of raftTransport.relay uses it.
 type inbox struct {
-	config   *Config
-	raft     *raft.Raft
-	log      raft.LogStore
-	messages chan<- raft.RPC // unbuffered, so a send returns only after Raft has finished the previous message
-	stopped  <-chan struct{} // closed when Raft has stopped
-	guard    guarding
-	deposing *rejection
-	early    *earlyCommit
-	patience *patience
-	readers  *sync.WaitGroup // the goroutines of discard
+	config     *Config
+	raft       *raft.Raft
+	log        raft.LogStore
+	messages   chan<- raft.RPC // unbuffered, so a send returns only after Raft has finished the previous message
+	stopped    <-chan struct{} // closed when Raft has stopped
+	guard      guarding
+	deposing   *rejection
+	installing *installations
+	early      *earlyCommit
+	patience   *patience
+	readers    *sync.WaitGroup // the goroutines of discard
 }
 
 // deliver passes message to Raft, or responds in Raft's place.
@@ -81,6 +82,8 @@ func (in *inbox) deliverSnapshot(message raft.RPC, request *raft.InstallSnapshot
 		return
 	}
 
+	in.installing.setRunning(true)
+	defer in.installing.setRunning(false)
 	in.send(message)
 	in.settle() // the next request must be checked against the log and the voters that the snapshot leaves
 }

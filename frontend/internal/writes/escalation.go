@@ -84,20 +84,10 @@ func escalate(ctx context.Context, followers []*members.Node, majority int, entr
 	return outcome
 }
 
-// isEscalationDue reports whether the batch is slow, or likely to be.
+// isEscalationDue reports whether the batch is slow, or likely to be because the previous one was.
 func (r *batchRun) isEscalationDue(v *members.View) bool {
-	age, previous := time.Since(r.started), r.session.window.lastTook()
-	if max(age, previous) < quorum.SlowMargin { // the usual case, which needs no round-trip times
-		return false
-	}
-
-	slow := slowAfter(v)
-	if previous < slow {
-		return age >= slow
-	}
-	// The followers time only what follows the escalation. So while writes are slow, a batch is escalated at its start,
-	// and a later turn is left to the next batch, unless this one may have failed.
-	return age < VoteTimeout/2 || age >= max(slow, escalationPause)
+	longest := max(time.Since(r.started), r.session.window.lastTook())
+	return longest >= quorum.SlowMargin && longest >= slowAfter(v) // the first test spares most batches the round-trip times
 }
 
 // escalateIfDue escalates the entry of the latest attempt, if that is due.

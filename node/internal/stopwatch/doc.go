@@ -6,6 +6,7 @@
 //  3. If one task is overdue, or several were late, it complains, and asks the other voters whether they do, too
 //     (complaints.go).
 //  4. If a majority of all voters complains, package election replaces the leader.
+//  5. If the next leader does the task promptly, the deposed one may have proved faulty (outcome.go).
 //
 // The package owns the timers, this node's complaint, and its memory of deposed leaders. Package quorum has the rules.
 // It never checks whether a write is valid, never convicts a node, and stores nothing.

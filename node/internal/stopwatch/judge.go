@@ -22,6 +22,7 @@ type Config struct {
 	Tolerance time.Duration // see election.Settings.PauseTolerance
 	Logger    *slog.Logger
 	Work      context.Context // is cancelled when the node begins to stop
+	IsReady   func() bool     // the node has caught up since its start
 	Raft      *lifecycle.Raft
 	Clock     *clock.Clock
 	Peers     interface {

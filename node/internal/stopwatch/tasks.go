@@ -3,6 +3,7 @@ package stopwatch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"dems/cluster"
@@ -28,6 +29,10 @@ func idOf(kind cluster.EntryKind, session, number uint64, entry []byte) taskID {
 		return taskID{kind: kind, session: session, number: number}
 	case cluster.TimeEntry: // only the leader chooses its content
 		return taskID{kind: kind}
+	case cluster.VerdictEntry: // each repetition has a new time, and perhaps new evidence
+		decoded, _ := cluster.DecodeEntry(entry) // this node has encoded or applied it
+		verdict := &decoded.Verdict
+		return taskID{kind: kind, digest: cluster.DigestOf(fmt.Appendln(nil, verdict.By, verdict.Node, verdict.Incarnation, verdict.Right))}
 	}
 	return taskID{kind: kind, digest: cluster.DigestOf(entry)}
 }
@@ -53,7 +58,7 @@ func (j *Judge) Executed(entry []byte, applied fsm.Applied) {
 func (j *Judge) TimeWrite(ctx context.Context, owner string, entry []byte, decoded *cluster.Entry) error {
 	t, err := j.start(task{
 		id: idOf(decoded.Kind, decoded.Batch.Session, decoded.Batch.Number, entry), charge: cluster.FailsWrite,
-		owner: owner, mayBeUnderWay: true, attempt: proposing(entry),
+		owner: owner, mayBeUnderWay: true, bytes: len(entry), ask: proposing(entry),
 	})
 	if err != nil {
 		return err
@@ -61,14 +66,18 @@ func (j *Judge) TimeWrite(ctx context.Context, owner string, entry []byte, decod
 	return t.await(ctx)
 }
 
-// proposing returns the attempt to have entry executed.
-func proposing(entry []byte) func(context.Context, replica.Server) progress {
-	return func(ctx context.Context, leader replica.Server) progress {
-		if _, err := leader.Propose(ctx, entry); err != nil {
-			return pending
-		}
-		return claimed
+// proposing returns the request to have entry executed.
+func proposing(entry []byte) func(context.Context, replica.Server) error {
+	return func(ctx context.Context, leader replica.Server) error {
+		_, err := leader.Propose(ctx, entry)
+		return err
 	}
+}
+
+// askForIndex asks leader for its commit index, for which it has to commit an entry.
+func askForIndex(ctx context.Context, leader replica.Server) error {
+	_, err := leader.ReadIndex(ctx)
+	return err
 }
 
 // await returns nil when the entry of t has been executed. If the state machine has rejected it, the error is a
@@ -92,7 +101,7 @@ func (t *timer) await(ctx context.Context) error {
 // ProposeVerdict sends entry, this node's verdict, to the leader, and returns when this node has executed it. It fails
 // unless this node is a follower. After an UnknownOutcome, the verdict is still being sent and timed.
 func (j *Judge) ProposeVerdict(ctx context.Context, entry []byte) error {
-	t, err := j.start(task{id: idOf(cluster.VerdictEntry, 0, 0, entry), charge: cluster.FailsVerdict, attempt: proposing(entry)})
+	t, err := j.start(task{id: idOf(cluster.VerdictEntry, 0, 0, entry), charge: cluster.FailsVerdict, ask: proposing(entry)})
 	if err != nil {
 		return err
 	}
@@ -102,15 +111,8 @@ func (j *Judge) ProposeVerdict(ctx context.Context, entry []byte) error {
 // TimeLeaderIndex times a request to the leader for its commit index. A node that doesn't get it cannot become ready,
 // and cannot recognise a front end's new session.
 func (j *Judge) TimeLeaderIndex() {
-	_, _ = j.start(task{ // without a leader, there is nobody to judge
-		charge: cluster.FailsIndex,
-		attempt: func(ctx context.Context, leader replica.Server) progress {
-			if _, err := leader.ReadIndex(ctx); err != nil {
-				return pending
-			}
-			return proven
-		},
-	})
+	// After an error, there is no leader to judge.
+	_, _ = j.start(task{charge: cluster.FailsIndex, ask: askForIndex, isOnlyAQuestion: true})
 }
 
 // watchExpiries times whatever is due, such as the expiry of a hold, until the node stops. No front end notices if the
@@ -127,12 +129,10 @@ func (j *Judge) watchExpiries() {
 
 		_, _ = j.start(task{ // after an error, the next round tries again
 			id: idOf(cluster.TimeEntry, 0, 0, nil), charge: cluster.FailsExpiry,
-			attempt: func(ctx context.Context, leader replica.Server) progress {
-				if next, found := j.config.State.NextDue(); !found || !next.Equal(due) { // a batch has dealt with it
-					return proven
-				}
-				_, _ = leader.Status(ctx) // there is nothing to relay, but conclude needs to know whether the leader runs
-				return pending
+			ask: askForIndex, // there is nothing to relay, but conclude needs to know whether the leader has stalled
+			isObsolete: func() bool { // the time in a batch does the same as a time entry
+				next, found := j.config.State.NextDue()
+				return !found || !next.Equal(due)
 			},
 		})
 	}

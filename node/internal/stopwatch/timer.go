@@ -10,6 +10,7 @@ import (
 	"dems/cluster"
 	"dems/internal/peer/replica"
 	"dems/internal/wait"
+	"dems/node/internal/lifecycle"
 	"dems/quorum"
 )
 
@@ -21,8 +22,6 @@ const (
 	attemptPause = 50 * time.Millisecond
 	// timerLife is how long a timer runs at most, on fast disks. By then, its complaint has found no majority.
 	timerLife = 10 * time.Second
-	// hangLimit is how long a call must have been open before it counts as hanging, and not as stalled.
-	hangLimit = 5 * time.Second
 	// maxTimers limits the timers of one owner in one term, so that a faulty front end can neither fill the memory nor
 	// displace the writes of other front ends.
 	maxTimers = 4
@@ -40,17 +39,14 @@ type task struct {
 	owner  string         // the front end that has asked for it; "" for this node
 	// mayBeUnderWay says that the leader has probably received the task from somebody else.
 	mayBeUnderWay bool
-	attempt       func(ctx context.Context, leader replica.Server) progress // asks leader once
+	bytes         int // the size of its entry
+
+	// ask asks leader once. Its success proves nothing, unless isOnlyAQuestion is set. The task is done when
+	// Judge.Executed sees its entry, or when isObsolete, which may be nil, returns true.
+	ask             func(ctx context.Context, leader replica.Server) error
+	isOnlyAQuestion bool
+	isObsolete      func() bool
 }
-
-// progress is what one attempt has shown about a task.
-type progress int
-
-const (
-	pending progress = iota // the leader has to be asked again
-	claimed                 // the leader says that it is done, which only Judge.Executed can confirm
-	proven                  // it is done
-)
 
 // timer times one task under one leader.
 type timer struct {
@@ -62,8 +58,8 @@ type timer struct {
 	refusal   string        // why the state machine has rejected the task's entry; set before done is closed
 	stopped   chan struct{} // closed when the task is done, the term is over, or the timer has given up
 
-	responded    chan struct{} // closed when the first attempt has returned
-	responseTime time.Duration // of that attempt; set before responded is closed
+	responded    chan struct{} // closed when the last attempt has returned
+	responseTime time.Duration // of the slowest attempt; set before responded is closed
 }
 
 func (t *timer) finish(refusal string) {
@@ -78,6 +74,9 @@ func (j *Judge) start(task task) (*timer, error) {
 	leader, isFollower := j.config.Raft.Member().Following()
 	if !isFollower || !j.config.State.Voters().Has(j.config.Self) {
 		return nil, errNotFollowing
+	}
+	if !j.config.IsReady() && !task.isOnlyAQuestion { // it would see the result late, whatever the leader does
+		return nil, cluster.NewReplicaError(cluster.NotApplied, lifecycle.ErrCatchingUp)
 	}
 
 	j.mu.Lock()
@@ -115,8 +114,8 @@ func (j *Judge) run(t *timer) {
 	defer cancel()
 	defer j.remove(t)
 
-	// On slow disks, a duplicate entry would delay the next batch. So the original gets its time first.
-	if allowance := j.effort(t.leader.Leader).Allowance(); t.mayBeUnderWay && allowance >= quorum.SlowMargin {
+	// On slow disks or links, a duplicate entry would delay the next batch. So the original gets its time first.
+	if allowance := j.effort(t, t.leader.Leader).Allowance(); t.mayBeUnderWay && allowance >= quorum.SlowMargin {
 		wait.Signal(t.done).Wait(ctx, allowance)
 	}
 
@@ -127,7 +126,7 @@ func (j *Judge) run(t *timer) {
 	close(t.stopped)
 
 	if hasTermEnded && delay.Excess >= quorum.FailureMargin {
-		j.conclude(ctx, t, watch.Started)
+		j.conclude(ctx, t)
 	}
 }
 
@@ -142,115 +141,87 @@ func (j *Judge) timerLife() time.Duration {
 	return j.config.Raft.Member().Patience(timerLife + j.config.Tolerance)
 }
 
-// effort returns this node's current effort for a write through leader.
-func (j *Judge) effort(leader cluster.NodeID) quorum.Effort {
+// effort returns this node's current effort for the task of t, if leader carries it out.
+func (j *Judge) effort(t *timer, leader cluster.NodeID) quorum.Effort {
 	effort := j.config.Raft.Member().Effort()
 	effort.RoundTrip = j.config.Peers.RoundTrip(leader)
+	effort.Bytes = t.bytes
 	return effort
 }
 
 // insist gives the task of t to its leader again and again, until the leader accepts it or t has stopped.
 func (j *Judge) insist(ctx context.Context, t *timer) {
-	for isFirst := true; !isClosed(t.done) && !isClosed(t.stopped); isFirst = false {
+	defer close(t.responded)
+	for !isClosed(t.done) && !isClosed(t.stopped) {
 		began := time.Now()
-		shown := pending
-		if leader := j.config.Peers.Server(t.leader.Leader); leader != nil {
-			shown = t.attempt(ctx, leader)
-		}
-		if isFirst {
-			t.responseTime = time.Since(began)
-			close(t.responded)
-		}
+		isAccepted := j.attempt(ctx, t, t.leader.Leader)
+		t.responseTime = max(t.responseTime, time.Since(began))
 
-		if shown == proven {
-			t.finish("")
-		}
-		if shown != pending || !wait.Signal(t.stopped).Wait(ctx, attemptPause) {
+		if isAccepted || !wait.Signal(t.done).Wait(ctx, attemptPause) {
 			return
 		}
 	}
 }
 
+// attempt asks the node leader once to carry out the task of t, and reports whether it says that it has.
+func (j *Judge) attempt(ctx context.Context, t *timer, leader cluster.NodeID) (isAccepted bool) {
+	peer := j.config.Peers.Server(leader)
+	isAccepted = peer != nil && t.ask(ctx, peer) == nil
+	if isAccepted && t.isOnlyAQuestion {
+		t.finish("")
+	}
+	return isAccepted
+}
+
+// isDone reports whether this node has seen the task of t done.
+func (t *timer) isDone() bool {
+	if t.isObsolete != nil && t.isObsolete() {
+		t.finish("")
+	}
+	return isClosed(t.done)
+}
+
 // measure records the delay of t as evidence, until t has to stop. It returns the last delay.
 func (j *Judge) measure(ctx context.Context, t *timer, watch *quorum.Stopwatch) (delay quorum.Delay, hasTermEnded bool) {
-	for read := time.Now(); wait.Signal(t.done).Wait(ctx, readInterval); {
+	for read, next := time.Now(), t.done; wait.Signal(next).Wait(ctx, readInterval); {
 		if leader, isFollower := j.config.Raft.Member().Following(); !isFollower || leader != t.leader {
 			return delay, true
 		}
 
-		isDone := isClosed(t.done)
-		effort := j.effort(t.leader.Leader)
+		isDone := t.isDone()
+		effort := j.effort(t, t.leader.Leader)
 		effort.Pause = max(0, time.Since(read)-readInterval)
 		read = time.Now()
 		delay = watch.Read(read, effort)
 
-		j.mu.Lock()
-		if evidence := j.evidenceLocked(t.leader); !isDone {
-			evidence.Waiting(t.charge, delay, read)
-		} else if t.charge == cluster.FailsWrite { // only these delays are waits of customers
-			evidence.Executed(watch.Started, delay, read)
+		switch {
+		case !isDone:
+			j.addEvidence(t, delay, func(evidence *quorum.Complaints) { evidence.Waiting(t.charge, delay, read) })
+		case t.charge != cluster.FailsWrite: // no customer has waited for it
+			return delay, false
+		case isClosed(t.responded) || delay.Excess >= quorum.SlowMargin:
+			j.addEvidence(t, delay, func(evidence *quorum.Complaints) { evidence.Executed(watch.Started, delay, read) })
+			return delay, false
+		default:
+			// What was executed is the front end's original, which had a head start of unknown length. Only the response
+			// to this node's copy shows how long the leader takes.
+			next = t.responded
 		}
-		j.mu.Unlock()
-
-		if delay.Excess >= quorum.SlowMargin {
-			j.wake.Set()
-		}
-		if isDone || read.Sub(watch.Started) >= j.timerLife() {
+		if read.Sub(watch.Started) >= j.timerLife() {
 			break
 		}
 	}
 	return delay, false
 }
 
-// conclude finds out what the end of the term of t has shown, given that the task of t was overdue. began is when the
-// leader got that task.
-func (j *Judge) conclude(ctx context.Context, t *timer, began time.Time) {
-	if !j.isCured(ctx, t) {
-		return
-	}
-	j.mu.Lock()
-	j.deposals.Conclude(t.leader, cluster.Cured)
-	j.mu.Unlock()
-
-	// A leader that responded promptly was running, and didn't do its work. One that never responds hangs. In between, it
-	// has stalled once, which any machine can do.
-	wait.Signal(t.responded).Wait(ctx, time.Until(began.Add(hangLimit+j.config.Tolerance)))
-	hasStalled := isClosed(t.responded) && t.responseTime >= quorum.FailureMargin/2
-	if hasStalled {
-		return
-	}
-
-	// A node that doesn't respond at all may be frozen or cut off. One of an older version cannot report its restart,
-	// so its problem would never clear.
-	if _, err := j.ask(ctx, t.leader.Leader, cluster.Complaint{}); err != nil {
-		return
-	}
+// addEvidence calls add with the evidence against the leader of t. delay is that of t.
+func (j *Judge) addEvidence(t *timer, delay quorum.Delay, add func(*quorum.Complaints)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.deposals.Conclude(t.leader, cluster.ProvenFaulty)
-}
-
-// isCured reports whether a later leader gets the task of t done promptly. A slow success is no cure: if all nodes
-// delayed writes, each deposal would then justify the next.
-func (j *Judge) isCured(ctx context.Context, t *timer) bool {
-	member := j.config.Raft.Member()
-	ctx, cancel := context.WithTimeout(ctx, j.timerLife())
-	defer cancel()
-
-	term, watch := member.Term(), quorum.Stopwatch{Started: time.Now()}
-	for wait.Signal(t.done).Wait(ctx, readInterval) {
-		leader := member.Leader()
-		if leader == "" || member.Term() != term {
-			term = member.Term()
-			watch = quorum.Stopwatch{Started: time.Now()}
-		}
-
-		delay := watch.Read(time.Now(), j.effort(leader))
-		if isClosed(t.done) {
-			return delay.Excess < quorum.FailureMargin && leader != t.leader.Leader
-		}
+	add(j.evidenceLocked(t.leader))
+	if delay.Excess >= quorum.SlowMargin {
+		j.wake.Set()
 	}
-	return false
 }
 
 func isClosed(signal <-chan struct{}) bool {
