@@ -184,9 +184,7 @@ func (n *Node) assembleReads() *reads.Server {
 
 // assembleChanges creates the components that carry out operators' changes to the cluster, and transfer leadership.
 func (n *Node) assembleChanges(orderer *ordering.Orderer) {
-	n.followers = &handover.Followers{
-		Self: n.config.ID, Raft: n.raft, Peers: n.peers, State: n.state, IsDeposed: n.judge.IsDeposed,
-	}
+	n.followers = &handover.Followers{Self: n.config.ID, Raft: n.raft, Peers: n.peers, State: n.state, Judge: n.judge}
 	n.changer = &changes.Changer{
 		Flags: n.config.flags(), Logger: n.config.Logger, Turn: changes.NewTurn(), Folder: n.folder, Raft: n.raft,
 		Clock: n.clock, State: n.state, Peers: n.peers, Log: orderer, Manager: n.manager,
@@ -279,7 +277,7 @@ func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver,
 	n.gate = &gate.Gate{
 		Public: n.calls, Peer: histories, Self: config.ID, Node: guardedCalls{n.calls, saver, log}, Proposals: proposals,
 		Authority: authority, Faults: n.applier.Faults, Raft: n.raft, Peers: n.peers, ReplaceFor: n.changer.ReplaceFor,
-		Deletion: n.folder.Deletion, Judge: n.judge, CheckSuccessor: n.followers.CheckSuccessor,
+		Deletion: n.folder.Deletion, Judge: n.judge, FindSuccessor: n.followers.FindSuccessorOf,
 	}
 	n.gate.RememberFrontEnds(config.DataDir, config.Logger)
 }

@@ -119,7 +119,7 @@ func (o *Operator) handOverOrDepose(ctx context.Context, leader *members.Node, t
 }
 
 // depose asks the followers of leader to elect another one, and reports whether they have. Each of them checks the
-// operator's token, and that the node to is fit to lead, so a handover that leader has rightly refused stays refused.
+// operator's token, and that the node to is fit to lead, because that may be why leader has refused.
 func (o *Operator) depose(ctx context.Context, leader *members.Node, to cluster.NodeID) bool {
 	ctx, cancel := context.WithTimeout(ctx, deposalTimeout)
 	defer cancel()

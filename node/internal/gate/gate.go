@@ -42,8 +42,8 @@ type Gate struct {
 	}
 	// ReplaceFor starts the replacement of node id, and records that by has requested it.
 	ReplaceFor func(ctx context.Context, id cluster.NodeID, by string) error
-	// CheckSuccessor returns why node id is not fit to lead, or nil. "" stands for this node.
-	CheckSuccessor func(ctx context.Context, id cluster.NodeID) error
+	// FindSuccessor returns a node that is fit to succeed leader. If wanted is not "", it considers only that node.
+	FindSuccessor func(ctx context.Context, leader, wanted cluster.NodeID) (cluster.NodeID, error)
 
 	board board
 }

@@ -55,7 +55,7 @@ func (g *Gate) Depose(ctx context.Context, demand replica.Demand) error {
 		return err
 	}
 	// The leader may have been right to keep its leadership.
-	if err := g.CheckSuccessor(ctx, demand.Successor); err != nil {
+	if _, err := g.FindSuccessor(ctx, demand.Against.Leader, demand.Successor); err != nil {
 		return cluster.NewReplicaError(cluster.BadRequest, err)
 	}
 	return g.Judge.Demand(demand.Against)

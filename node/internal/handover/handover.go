@@ -6,7 +6,6 @@
 package handover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,10 +36,7 @@ const (
 	reliefPause = 10 * time.Second
 )
 
-var (
-	errSilent  = errors.New("it does not respond to the leader")
-	errNoVoter = errors.New("it is not a voting member of the cluster")
-)
+var errSilent = errors.New("it does not respond to the leader")
 
 // Followers checks the other voters on behalf of the leader. Its methods are safe for concurrent use.
 type Followers struct {
@@ -52,7 +48,7 @@ type Followers struct {
 		Voters() quorum.Voters
 		Roster() quorum.Roster
 	}
-	IsDeposed func(id cluster.NodeID) bool // see election.Judge
+	Judge election.Judge
 }
 
 // awaitFollowing waits until voter has applied every entry that this node has applied so far. After a timeout, it
@@ -160,12 +156,22 @@ func (f *Followers) transfer(ctx context.Context, member *election.Member, to cl
 // FindSuccessor returns the first other voter that proves fit to be the next leader; see checkFit. If wanted is not "",
 // only that node is considered.
 func (f *Followers) FindSuccessor(ctx context.Context, wanted cluster.NodeID) (cluster.NodeID, error) {
+	return f.FindSuccessorOf(ctx, f.Self, wanted)
+}
+
+// FindSuccessorOf is like FindSuccessor, but also works on a follower of leader.
+func (f *Followers) FindSuccessorOf(ctx context.Context, leader, wanted cluster.NodeID) (cluster.NodeID, error) {
 	roster := f.State.Roster()
-	voters := besides(quorum.VotersOf(roster.Members), f.Self)
+	voters := besides(quorum.VotersOf(roster.Members), leader)
 	reason := errors.New("the cluster has no other voting member")
 	if wanted != "" {
 		voters = slices.DeleteFunc(voters, func(voter cluster.Incarnation) bool { return voter.Node != wanted })
-		reason = errNoVoter
+		reason = errors.New("it is not a voting member of the cluster")
+	}
+
+	isDeposed := func(voter cluster.Incarnation) bool { return f.Judge.IsDeposed(voter.Node) }
+	if preferred := slices.DeleteFunc(slices.Clone(voters), isDeposed); len(preferred) > 0 {
+		voters = preferred
 	}
 
 	check := func(ctx context.Context, voter cluster.Incarnation) error { return f.checkFit(ctx, &roster, voter) }
@@ -182,28 +188,17 @@ func (f *Followers) FindSuccessor(ctx context.Context, wanted cluster.NodeID) (c
 	return "", reason
 }
 
-// checkFit returns an error unless voter is keeping up, and is not convicted, deposed or being removed.
+// checkFit returns an error unless voter is keeping up, and is not convicted, barred or being removed.
 func (f *Followers) checkFit(ctx context.Context, roster *quorum.Roster, voter cluster.Incarnation) error {
 	switch {
 	case roster.IsConvicted(voter.Node):
 		return errors.New("it is due to be replaced, and would give up leadership immediately")
 	case roster.Topology.Site(voter.Node).Phase == cluster.Leaving:
 		return errors.New("it is being removed, and would give up leadership immediately")
-	case f.IsDeposed(voter.Node):
-		return errors.New("the other nodes have deposed it, and prefer any other leader until it restarts")
+	case f.Judge.IsBarred(voter.Node):
+		return errors.New("the other nodes have deposed it, and would not vote for it; see demsctl cluster status")
 	}
 	return f.awaitFollowing(ctx, voter)
-}
-
-// CheckSuccessor returns why node id is not fit to lead, as a follower sees it, or nil. "" stands for this node.
-func (f *Followers) CheckSuccessor(ctx context.Context, id cluster.NodeID) error {
-	roster := f.State.Roster()
-	for _, voter := range quorum.VotersOf(roster.Members) {
-		if voter.Node == cmp.Or(id, f.Self) {
-			return f.checkFit(ctx, &roster, voter)
-		}
-	}
-	return errNoVoter
 }
 
 // Transfer implements cluster.Replica. A transfer from the leader to itself succeeds without doing anything.
@@ -223,7 +218,7 @@ func (f *Followers) HandOver(ctx context.Context, to cluster.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(directory.AskTimeout))
 	defer cancel()
 
-	if f.IsDeposed(to) { // the caller's choice knows nothing of deposals, and any fit successor serves its purpose
+	if f.Judge.IsDeposed(to) { // the caller's choice knows nothing of deposals, and any fit successor serves its purpose
 		to = ""
 	}
 	return f.transfer(ctx, f.Raft.Member(), to)
