@@ -14,9 +14,6 @@ const (
 	// the same entries. It is remembered for at least minExecutionMemory, so that callers of Effort don't miss it.
 	executionMemory    = 3
 	minExecutionMemory = 100 * time.Millisecond
-	// installationMemory is how long a node counts as backlogged after it has installed a snapshot. It never executes the
-	// entries in the snapshot, and has to catch up with those that follow.
-	installationMemory = 10 * time.Second
 )
 
 // Effort returns how long this node's disk and state machine take, and whether it has a backlog.
@@ -25,8 +22,30 @@ func (m *Member) Effort() quorum.Effort {
 	return quorum.Effort{
 		Disk:         m.watchdog.slowestOrRunning(),
 		Execution:    m.executions.slowest(),
-		IsBacklogged: isStuck || m.installations.isRecent() || m.raft.Stats()["fsm_pending"] != "0",
+		IsBacklogged: isStuck || m.raft.Stats()["fsm_pending"] != "0",
 	}
+}
+
+// InstalledSince reports whether this node has been installing a snapshot from a leader at any time since moment. It
+// never executes the entries in such a snapshot.
+func (m *Member) InstalledSince(moment time.Time) bool {
+	m.installations.mu.Lock()
+	defer m.installations.mu.Unlock()
+	return m.installations.isRunning || m.installations.changed.After(moment)
+}
+
+// installations tracks the snapshots that this node receives. It is safe for concurrent use.
+type installations struct {
+	mu        sync.Mutex
+	isRunning bool
+	changed   time.Time // when the last one began or ended
+}
+
+func (i *installations) setRunning(isRunning bool) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.isRunning = isRunning
+	i.changed = time.Now()
 }
 
 // executions measures how long the state machine takes for entries. It is safe for concurrent use.
@@ -67,26 +86,6 @@ func (e *executions) slowest() (took time.Duration) {
 		took = max(took, e.longest)
 	}
 	return took
-}
-
-// installations tracks the snapshots that this node receives from a leader. It is safe for concurrent use.
-type installations struct {
-	mu        sync.Mutex
-	isRunning bool
-	ended     time.Time
-}
-
-func (i *installations) setRunning(isRunning bool) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.isRunning = isRunning
-	i.ended = time.Now()
-}
-
-func (i *installations) isRecent() bool {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	return i.isRunning || time.Since(i.ended) < installationMemory
 }
 
 // timedMachine is a state machine whose executions are measured.

@@ -144,6 +144,13 @@ func TestWrongLeaderCannotSuppressItsVerdicts(t *testing.T) {
 				defer stop()
 
 				f.corruptAndAwaitReplacement(wrong)
+
+				// The next leader has recorded the verdicts, so the nodes don't pause as they would for a shared bug.
+				next := f.breakLeader(rejects)
+				time.Sleep(resumeLimit + time.Second)
+				if f.WaitLeader() == next {
+					f.t.Errorf("%s still leads", next)
+				}
 			})
 		})
 	}
@@ -153,13 +160,19 @@ func TestSlowLeaderIsDeposed(t *testing.T) {
 	for name, bug := range map[string]leaderBug{
 		"by 250 ms": delays(250 * time.Millisecond),
 		"by 900 ms": delays(900 * time.Millisecond),
+		"every third booking": onlyForBookings(func(ctx context.Context, entry *cluster.Entry) error {
+			if entry.Batch.Number%3 != 0 {
+				return nil
+			}
+			return delays(300*time.Millisecond)(ctx, entry)
+		}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
 				slow := f.breakLeader(bug)
 				f.bookFor(14 * time.Second)
 
-				if took := f.timeBooking(); took > maxNormalBooking {
+				if took := f.slowestBooking(func() {}); took > maxNormalBooking {
 					f.t.Errorf("a booking still takes %v", took)
 				}
 				f.expectProblem(slow, cluster.Deposed)

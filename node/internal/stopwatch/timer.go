@@ -184,8 +184,12 @@ func (t *timer) isDone() bool {
 // measure records the delay of t as evidence, until t has to stop. It returns the last delay.
 func (j *Judge) measure(ctx context.Context, t *timer, watch *quorum.Stopwatch) (delay quorum.Delay, hasTermEnded bool) {
 	for read, next := time.Now(), t.done; wait.Signal(next).Wait(ctx, readInterval); {
-		if leader, isFollower := j.config.Raft.Member().Following(); !isFollower || leader != t.leader {
+		member := j.config.Raft.Member()
+		if leader, isFollower := member.Following(); !isFollower || leader != t.leader {
 			return delay, true
+		}
+		if member.InstalledSince(watch.Started) { // this node is far behind, and may never see the entry
+			return delay, false
 		}
 
 		isDone := t.isDone()
