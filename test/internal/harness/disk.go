@@ -217,10 +217,16 @@ func (c *ProcessCluster) Freeze(name string) (thaw func()) {
 // SlowDisk makes most writes of a node wait while meanwhile runs.
 func (c *ProcessCluster) SlowDisk(name string, meanwhile func()) {
 	c.T.Helper()
+	c.SlowDiskBy(name, 20*time.Millisecond, meanwhile)
+}
+
+// SlowDiskBy is like SlowDisk, but the disk accepts writes only once per interval.
+func (c *ProcessCluster) SlowDiskBy(name string, interval time.Duration, meanwhile func()) {
+	c.T.Helper()
 	done := make(chan struct{})
 	var freezing sync.WaitGroup
 	freezing.Go(func() {
-		ticker := time.NewTicker(20 * time.Millisecond)
+		ticker := time.NewTicker(interval)
 		defer ticker.Stop()
 		for thaw := func() {}; ; {
 			select {

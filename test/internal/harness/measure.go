@@ -16,6 +16,7 @@ type Figures struct {
 	answers            int
 	p50, p90, p99, max time.Duration
 	slowestRead        time.Duration
+	SlowestWrite       time.Duration // including its retries
 	Pause              time.Duration // the longest time in which no write of any writer was acknowledged
 }
 
@@ -45,7 +46,10 @@ func (tr *Traffic) Between(from, to time.Time) Figures {
 			took = append(took, latency)
 			if !s.write {
 				f.slowestRead = max(f.slowestRead, latency)
-			} else if s.end.Before(to) {
+				continue
+			}
+			f.SlowestWrite = max(f.SlowestWrite, latency)
+			if s.end.Before(to) {
 				acknowledged = append(acknowledged, s.end)
 			}
 		}

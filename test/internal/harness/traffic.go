@@ -249,6 +249,9 @@ func (tr *Traffic) ExpectClean() {
 	tr.broken.ExpectNone(tr.T, "requests without an answer")
 }
 
+// Failures returns how many attempts have failed, or have had no response.
+func (tr *Traffic) Failures() int { return tr.Failed.number() + tr.broken.number() }
+
 // Verify reads all data of the writers and compares it with their models.
 func (tr *Traffic) Verify() {
 	tr.T.Helper()
