@@ -9,6 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/wait"
+	"dems/test/faultnet"
 )
 
 // classificationTime is how long the followers may need to tell a hang from a stall.
@@ -270,11 +271,10 @@ func TestDeposedNodeDoesNotWinLeadershipBack(t *testing.T) {
 	})
 }
 
-func TestDeposedNodeLeadsIfOnlyItHasACommittedEntry(t *testing.T) {
+func TestDeposedNodeLeadsOnlyWhileNoOtherCan(t *testing.T) {
 	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
-		deposed := f.breakLeader(rejects)
-		f.book(f.core)
-		f.bugs.Delete(deposed)
+		deposed := f.breakLeader(delays(300 * time.Millisecond))
+		f.bookFor(6 * time.Second)
 		leader, first, second := f.roles()
 		third := first
 		if first == deposed {
@@ -282,13 +282,18 @@ func TestDeposedNodeLeadsIfOnlyItHasACommittedEntry(t *testing.T) {
 		}
 
 		f.hang(third)
-		f.book(f.core) // the leader and the deposed node commit it
+		f.book(f.core) // only the leader and the deposed node have this committed entry
 		f.KillNode(leader)
 		f.Network.Heal()
-
-		if next := f.WaitLeader(); next != deposed {
-			f.t.Errorf("%s leads, want %s", next, deposed)
+		f.Network.SetAll(faultnet.Link{Delay: 100 * time.Microsecond})
+		if next := f.WaitLeader(); leader == deposed || next != deposed {
+			f.t.Fatalf("%s leads after %s, want the deposed node %s", next, leader, deposed)
 		}
-		f.book(f.core)
+
+		f.StartNode(leader)
+		f.bookFor(14 * time.Second)
+		if f.WaitLeader() == deposed {
+			f.t.Errorf("%s still leads, although the other nodes are a majority again", deposed)
+		}
 	})
 }

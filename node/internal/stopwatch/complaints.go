@@ -80,7 +80,10 @@ func (j *Judge) complaint(voters quorum.Voters) cluster.Complaint {
 	}
 
 	charge, delay := j.evidenceLocked(leader).Charge(time.Now())
-	if j.deposals.Permits(charge, delay, voters, time.Now()) {
+	// A barred node can become the leader again, for example if its successor crashes. That it still fails says nothing
+	// about the other nodes, so the limits for shared problems don't apply.
+	isRelapse := charge != cluster.NoCharge && j.deposals.Bars(leader.Leader, voters, time.Now())
+	if isRelapse || j.deposals.Permits(charge, delay, voters, time.Now()) {
 		return cluster.Complaint{Against: leader, Charge: charge}
 	}
 	if charge != cluster.NoCharge {
