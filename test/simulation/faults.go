@@ -42,6 +42,7 @@ func (s *simulation) injectFaults(ctx context.Context, o *office) {
 		s.supervise()
 		s.stall(step)
 		s.meetBug(ctx, step)
+		s.mislead(ctx, step)
 		s.changeSomething(ctx, s.stream(changeStreams+uint64(step)))
 		o.disturb(ctx, s.stream(disturbanceStreams+uint64(step)))
 		id := s.IDs()[random.IntN(len(s.IDs()))]
@@ -110,12 +111,14 @@ func (s *simulation) canSpare(ctx context.Context, id cluster.NodeID) bool {
 	return !s.down[id] && len(spared) <= (len(s.staying())-1)/2
 }
 
-// spared returns the nodes that are wrong, are being replaced, or have moved without the cluster's knowledge.
+// spared returns the nodes that are wrong or otherwise faulty, are being replaced, or have moved without the cluster's
+// knowledge.
 func (s *simulation) spared(ctx context.Context) map[cluster.NodeID]bool {
 	spared, topology := maps.Clone(s.lying), s.history.roster().Topology
 	for _, id := range s.IDs() {
 		known := topology.Site(id).Address
-		if s.isWrong(id) || known != "" && known != s.Address(id) {
+		isFaulty := s.isWrong(id) || s.leaders.leadsBadly(id) || s.leaders.complainsFalsely(id)
+		if isFaulty || known != "" && known != s.Address(id) {
 			spared[id] = true
 		}
 	}
@@ -175,12 +178,14 @@ func (s *simulation) stop(id cluster.NodeID, kill bool) {
 		s.Node(id).Kill()
 		s.Unplug(id)
 	}
+	s.leaders.forget(id)
 	s.logger.Info("a node is stopped", "node", id, "killed", kill, "error", s.DropNode(id))
 	delete(s.lying, id)
 }
 
 // start starts a node that does not run.
 func (s *simulation) start(id cluster.NodeID) {
+	s.leaders.forget(id) // the last process may have ended by itself
 	_, err := s.TryStartNode(id)
 	s.down[id] = err != nil
 	s.logger.Info("a node is started", "node", id, "error", err)
@@ -276,6 +281,12 @@ func (s *simulation) endFaults(ctx context.Context) {
 	s.heal()
 	for id := range s.lying {
 		s.stop(id, false)
+	}
+	s.leaders.calm()
+	for _, id := range s.IDs() {
+		if s.leaders.leadsBadly(id) {
+			s.stop(id, false)
+		}
 	}
 	s.startAll()
 	ctx = access.WithBearer(ctx, s.token)

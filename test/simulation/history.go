@@ -213,13 +213,15 @@ func (h *history) fail(format string, arguments ...any) {
 	}
 }
 
-// lastBatch returns the last batch that any node has applied, the zero Batch if there is none.
+// lastBatch returns the last batch of a correct front end that any node has applied, the zero Batch if there is none.
 func (h *history) lastBatch() cluster.Batch {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for index := h.last; index > 0; index-- {
 		if known := h.entries[index]; known != nil {
-			if entry, err := cluster.DecodeEntry(known.Data); err == nil && entry.Kind == cluster.BatchEntry {
+			entry, err := cluster.DecodeEntry(known.Data)
+			isHostile := entry.Batch.Session == hostileSession || entry.Batch.Session == unknownSession
+			if err == nil && entry.Kind == cluster.BatchEntry && !isHostile {
 				return entry.Batch
 			}
 		}

@@ -142,7 +142,7 @@ func (h *hostile) propose(
 // speakForOther proposes a batch in the session of another front end, before that front end does.
 func (h *hostile) speakForOther(ctx context.Context, victim *cluster.NodeStatus) error {
 	batch := h.history.lastBatch()
-	if batch.Session == hostileSession || batch.Session == 0 {
+	if batch.Session == 0 {
 		return errors.New("there is no other session")
 	}
 	batch.Number += uint64(1 + h.random.IntN(3))

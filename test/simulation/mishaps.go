@@ -53,11 +53,13 @@ const (
 	doorStream
 	hintStream
 	contactStream
+	leaderStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same
 	stallStreams       = 5000 // the same
 	bugStreams         = 6000 // the same
+	leaderStreams      = 7000 // the same
 )
 
 func (s *simulation) stream(number uint64) *rand.Rand {

@@ -3,8 +3,9 @@
 // bubble. During a run nodes crash, are cut off and become wrong, and leaders change. Meanwhile an
 // operator raises the level, adds, moves and removes nodes, and adds and renames cities. After the
 // last fault the cluster has RecoveryTime to become healthy again. Then an operator may aim commands
-// at the wrong nodes, disks may turn slow, and the cluster may have one of the mishaps in mishaps.go. Last, a
-// node is killed while all are called healthy.
+// at the wrong nodes, and disks may turn slow. The leader then mistreats some writes, or is falsely accused of that
+// (deposals.go), and the cluster may have one of the mishaps in mishaps.go. Last, a node is killed while all are called
+// healthy.
 //
 // Beside plain clients, the users of a box office hold seats, wait for them, send streams and follow the
 // changes. Some clocks are wrong, the history is trimmed, a node's segments are damaged, and city logs are
@@ -90,6 +91,7 @@ type simulation struct {
 	history   *history
 	frontEnds []*frontend.Core
 	hostile   *hostile
+	leaders   *leaders
 	verifier  *access.Verifier
 	token     string // of an operator
 	down      map[cluster.NodeID]bool
@@ -138,11 +140,11 @@ func newSimulation(t *testing.T, options Options, handler slog.Handler) *simulat
 	s := &simulation{
 		options: options, random: random, logger: slog.New(handler), history: newHistory(slog.New(handler)),
 		down: make(map[cluster.NodeID]bool), lying: make(map[cluster.NodeID]bool),
-		unwanted: make(map[cluster.NodeID]bool),
+		unwanted: make(map[cluster.NodeID]bool), leaders: newLeaders(slog.New(handler)),
 	}
 	config := testcluster.Config{
 		Nodes: nodes, Seed: options.Seed, Change: s.configure, Replaced: s.history.emptied,
-		Logger: func(string) slog.Handler { return handler },
+		Logger: func(name string) slog.Handler { return deposalWatch{handler, s.leaders, cluster.NodeID(name)} },
 	}
 	if options.hasBulletins {
 		config.Bulletin = func() cluster.Bulletin { return cluster.Bulletin{} }
@@ -173,6 +175,8 @@ func (s *simulation) configure(config *node.Config) {
 	id := config.ID
 	config.Now = func() time.Time { return s.now(id) }
 	config.Writing = s.disks.writer(id)
+	config.Proposing = func(ctx context.Context, entry []byte) error { return s.leaders.proposing(ctx, id, entry) }
+	config.Complains = func() bool { return s.leaders.complains(id) }
 	var failed context.Context // ends when the node has failed
 	config.Halfway = func(command *dems.Command) { s.strike(failed, id, command) }
 	config.Applying = func(ctx context.Context, index uint64) {
@@ -251,6 +255,9 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	if err := s.playHang(ctx); err != nil {
+		return 0, err
+	}
+	if err := s.playLeaders(ctx); err != nil {
 		return 0, err
 	}
 	return recovery, s.playMishap(ctx)

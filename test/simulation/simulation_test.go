@@ -66,6 +66,11 @@ var commonEvents = []string{
 	"an event with seats is rescheduled", "moves to the same title", "an own customer is at the monthly limit",
 	"monthlyLimit=0", "monthlyLimit=null", shopIsOpen, takenPlace, seatedParty, passedOn,
 	guestReturns, openedList, exchangedPlaces, passedCart, "a check has not confirmed",
+	deposalMessage, "sales resume despite a faulty leader", "crashes after a deposal", "a slandered leader stays",
+	"a node complains falsely", "a leader turns faulty among the faults", "refuse to time garbage",
+	"refuse to time batches of another front end", "refuse to time batches from the future", "refuse to time stamped",
+	"refuse to time entries that are not its own", "time replayed and stale batches", "time batches of an unknown session",
+	"time a flood of batches",
 }
 
 var rareEvents = []string{
@@ -81,6 +86,10 @@ var rareEvents = []string{
 	"reason=too_many_seats", "reason=unknown_category", movedPlaces, codesAfterReturn, archivedTickets, shortenedOrder,
 	notOver, endedSales, listedGuest, lateScan, otherCheckIn, foundContact,
 	"a command meets a bug", "key=" + hangKey, "key=" + falseHangKey,
+	"a leader drops", "a leader rejects", "a leader delays", "a leader holds up", "a leader damages", "among=bookings",
+	"among=orders", `among="every third batch"`, "among=registrations", `among="time entries"`, "among=verdicts",
+	"the new leader crashes", "a complainer crashes", "the deposed leader crashes", "the next leader is faulty, too",
+	"refuse to time batches of a higher level",
 }
 
 // TestSeeds plays many seeds, or the one that is given.
