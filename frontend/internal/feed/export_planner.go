@@ -41,19 +41,21 @@ type exportPlanner struct {
 	follower *Follower
 	cluster  cluster.ID
 	city     dems.City
-	deadline time.Time // no attempt after the second begins later
+	deadline time.Time // only one attempt begins later
 
 	attempts  int       // how many have begun
+	isLast    bool      // the current one began after the deadline
 	lastIndex uint64    // the newest known index at the previous attempt
 	lastTime  time.Time // when that was known
 }
 
 // next returns the next attempt, or nil if the export has had enough.
 func (p *exportPlanner) next() hedge.Attempt[*exportRun] {
-	if p.attempts == maxExportAttempts || p.attempts >= 2 && time.Now().After(p.deadline) {
+	if p.attempts == maxExportAttempts || p.isLast {
 		return nil
 	}
 	p.attempts++
+	p.isLast = time.Now().After(p.deadline)
 
 	return func(ctx context.Context, stall func(time.Duration)) (run *exportRun, err error) {
 		err = crash.Catch(p.follower.logger, "an export", func() (err error) {
@@ -83,7 +85,8 @@ func (p *exportPlanner) plan(ctx context.Context) (*exportRun, error) {
 	newest := f.minIndex(run.view)
 	run.request = cluster.ExportRequest{Ticket: rand.Uint64(), City: p.city, MinIndex: newest, Index: newest + firstLead}
 
-	if p.attempts > 1 && newest > p.lastIndex {
+	// The log may have stopped growing since, so the last attempt doesn't wait for entries that may never come.
+	if p.attempts > 1 && newest > p.lastIndex && !p.isLast {
 		perSecond := float64(newest-p.lastIndex) / time.Since(p.lastTime).Seconds()
 		// newest is half a round trip old, the request takes another half, and some nodes are ahead of the others.
 		ahead := roundTrip*3/2 + exportMargins[(p.attempts-2)%len(exportMargins)]
