@@ -19,6 +19,8 @@ import (
 const (
 	firstMissPause = 5 * time.Second
 	lastMissPause  = time.Minute
+	// exportMissPause applies to exports instead, because a check makes every node encode the whole state several times.
+	exportMissPause = time.Hour
 )
 
 // MissedRead notes that voter was too late for its result of read to be compared. That is no strike. But after
@@ -82,6 +84,9 @@ func (m *missedReads) count(voter cluster.Incarnation, read *replica.Read, isMis
 	if c.missed+c.wrong == quorum.WrongReads {
 		hints = c.missed
 		pause := min(max(2*c.pause, firstMissPause), lastMissPause)
+		if read.Kind == replica.ExportRead {
+			pause = exportMissPause
+		}
 		c = missCount{incarnation: voter.Number, pause: pause, pauseEnds: now.Add(pause)}
 	}
 	if m.kinds == nil {

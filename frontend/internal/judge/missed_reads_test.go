@@ -31,7 +31,8 @@ func TestThirdMissedReadOfAKindCausesHints(t *testing.T) {
 	now = now.Add(firstMissPause)
 	expectHints(replica.QueryRead, missed, 0, 0, 3)
 	now = now.Add(firstMissPause)
-	expectHints(replica.QueryRead, missed, 0, 0, 0) // the pause has doubled
+	expectHints(replica.QueryRead, missed, 0, 0, 0)  // the pause has doubled
+	expectHints(replica.ExportRead, missed, 0, 0, 0) // and that of exports is much longer
 
 	voter.Number++
 	expectHints(replica.QueryRead, missed, 0, 0, 3)
