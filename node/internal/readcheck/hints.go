@@ -23,13 +23,14 @@ const (
 type hints struct {
 	count  int
 	reads  []replica.Read // the newest first
+	open   []replica.Read // at most one, which the last check did not clear; hints never displace it
 	due    time.Time      // when the next check is due; zero if none is
 	repeat time.Duration  // the pause before the last repetition of a check
 }
 
 // add counts a hint about read.
 func (h *hints) add(read replica.Read, now time.Time) {
-	h.keep([]replica.Read{read}, h.reads)
+	h.keep(append(slices.Clone(h.open), read), h.reads)
 	h.count++
 	if h.count == quorum.WrongReads {
 		h.due = now
@@ -50,6 +51,7 @@ func (h *hints) checkAgain(reads []replica.Read, now time.Time) {
 		return
 	}
 
+	h.open = reads[:1]
 	h.keep(reads, h.reads)
 	h.repeat = min(max(2*h.repeat, firstRepeat), lastRepeat)
 	if h.due.IsZero() {
