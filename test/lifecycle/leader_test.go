@@ -107,6 +107,18 @@ func TestOneStallRaisesNoAlarm(t *testing.T) {
 	})
 }
 
+func TestBusyLeaderRaisesNoAlarm(t *testing.T) {
+	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+		busy := f.breakLeader(func(context.Context, *cluster.Entry) error {
+			return cluster.NewReplicaError(cluster.NotApplied, cluster.ErrBusy)
+		})
+		f.book(f.core)
+
+		time.Sleep(classificationTime)
+		f.expectProblem(busy, cluster.Deposed)
+	})
+}
+
 func TestLeaderThatFailsRegistrationsIsDeposed(t *testing.T) {
 	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
 		faulty := f.breakLeader(onlyFor(cluster.RegisterFrontEndEntry, drops))

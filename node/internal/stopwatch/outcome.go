@@ -24,9 +24,9 @@ func (j *Judge) conclude(ctx context.Context, t *timer) {
 	j.setOutcome(t, cluster.Cured)
 
 	// A leader that always responded promptly was running, and didn't do its work. One that never responds hangs. In
-	// between, it has stalled once, which any machine can do.
+	// between, it has stalled once or was overloaded, which can happen to any machine.
 	wait.Signal(t.responded).Wait(ctx, hangTime+j.config.Tolerance)
-	if isClosed(t.responded) && t.responseTime >= stallTime {
+	if isClosed(t.responded) && t.wasHeldUp {
 		return
 	}
 
@@ -63,7 +63,7 @@ func (j *Judge) isCured(ctx context.Context, t *timer) bool {
 		if t.isOnlyAQuestion && leader == j.config.Self {
 			t.finish("")
 		} else if t.isOnlyAQuestion && leader != t.leader.Leader {
-			j.attempt(ctx, t, leader)
+			_ = j.attempt(ctx, t, leader) // the next round tries again
 		}
 
 		delay := watch.Read(time.Now(), j.effort(t, leader))

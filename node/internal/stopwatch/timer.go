@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -58,8 +59,8 @@ type timer struct {
 	refusal   string        // why the state machine has rejected the task's entry; set before done is closed
 	stopped   chan struct{} // closed when the task is done, the term is over, or the timer has given up
 
-	responded    chan struct{} // closed when the last attempt has returned
-	responseTime time.Duration // of the slowest attempt; set before responded is closed
+	responded chan struct{} // closed when the last attempt has returned
+	wasHeldUp bool          // the leader was slow or too busy for an attempt; set before responded is closed
 }
 
 func (t *timer) finish(refusal string) {
@@ -154,23 +155,29 @@ func (j *Judge) insist(ctx context.Context, t *timer) {
 	defer close(t.responded)
 	for !isClosed(t.done) && !isClosed(t.stopped) {
 		began := time.Now()
-		isAccepted := j.attempt(ctx, t, t.leader.Leader)
-		t.responseTime = max(t.responseTime, time.Since(began))
+		err := j.attempt(ctx, t, t.leader.Leader)
+		// Only the text of an error crosses the network.
+		isBusy := err != nil && strings.Contains(err.Error(), cluster.ErrBusy.Error())
+		t.wasHeldUp = t.wasHeldUp || isBusy || time.Since(began) >= stallTime
 
-		if isAccepted || !wait.Signal(t.done).Wait(ctx, attemptPause) {
+		if err == nil || !wait.Signal(t.done).Wait(ctx, attemptPause) {
 			return
 		}
 	}
 }
 
-// attempt asks the node leader once to carry out the task of t, and reports whether it says that it has.
-func (j *Judge) attempt(ctx context.Context, t *timer, leader cluster.NodeID) (isAccepted bool) {
+// attempt asks the node leader once to carry out the task of t, and returns its error.
+func (j *Judge) attempt(ctx context.Context, t *timer, leader cluster.NodeID) error {
 	peer := j.config.Peers.Server(leader)
-	isAccepted = peer != nil && t.ask(ctx, peer) == nil
-	if isAccepted && t.isOnlyAQuestion {
+	if peer == nil {
+		return cluster.ErrNoLeader
+	}
+
+	err := t.ask(ctx, peer)
+	if err == nil && t.isOnlyAQuestion {
 		t.finish("")
 	}
-	return isAccepted
+	return err
 }
 
 // isDone reports whether this node has seen the task of t done.
