@@ -92,7 +92,7 @@ func (n *Node) openState(self repair.Node) (err error) {
 	n.manager = repair.New(repair.Config{
 		ID: config.ID, Incarnation: node.Number, Node: self, Directory: n.peers, Logger: config.Logger,
 		Work: phase.Work, Clock: n.clock, Failpoint: config.Failpoint, OwnLog: n.folder.Deletion,
-		ProposeToLeader: n.judge.ProposeVerdict, ToleratesPauses: config.PauseTolerance > 0,
+		ProposeToLeader: n.judge.ProposeVerdict, IsDeposed: n.judge.IsDeposed, ToleratesPauses: config.PauseTolerance > 0,
 	})
 
 	// committed is a file beside the Raft log that says which entries the node knows to be committed. The guard

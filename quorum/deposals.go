@@ -113,8 +113,12 @@ func (d *Deposals) Bars(id cluster.NodeID, voters Voters, now time.Time) bool {
 		return cmp.Or(cmp.Compare(isProven(b), isProven(a)), cmp.Compare(b.Against.Term, a.Against.Term))
 	})
 
-	for rank, known := range ranked {
-		if known.Against.Leader == id && (rank < voters.toleratedFaults() || known.Age < electionMemory) {
+	ahead := map[cluster.NodeID]bool{} // the other nodes before known; a node may have been deposed several times
+	for _, known := range ranked {
+		switch {
+		case known.Against.Leader != id:
+			ahead[known.Against.Leader] = true
+		case len(ahead) < voters.toleratedFaults() || known.Age < electionMemory:
 			return true
 		}
 	}

@@ -139,3 +139,14 @@ func TestDeposalIsLearnedOnlyFromAMajority(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeThatIsDeposedTwiceDisplacesNoOther(t *testing.T) {
+	var deposals quorum.Deposals
+	for term, leader := range []cluster.NodeID{"n1", "n2", "n2"} {
+		deposals.Add(complaintAbout(leader, uint64(1+term), cluster.FailsWrite), judgedAt)
+	}
+
+	if !deposals.Bars("n1", fiveVoters, judgedAt.Add(time.Minute)) {
+		t.Error("n1 is not barred, although five voters may have two faulty ones")
+	}
+}

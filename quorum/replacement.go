@@ -46,6 +46,8 @@ type View struct {
 	Contradicted map[cluster.NodeID]bool               // voters with another state than the majority
 	Deleted      map[cluster.NodeID]bool               // nodes whose Raft log was deleted while they ran; may include Self
 	Unverified   map[cluster.NodeID]bool               // nodes that have sent a status, but no report on their Raft log
+
+	Deposed map[cluster.NodeID]bool // the nodes that Deposals.Has reports; may be nil
 }
 
 // planReplacement returns the next step of a replacement.
@@ -104,7 +106,7 @@ func (v *View) Successor() cluster.NodeID {
 		if !v.canLeadNext(&member) {
 			continue
 		}
-		if best == "" || v.Statuses[member.ID].Applied > v.Statuses[best].Applied {
+		if best == "" || v.leadsBetter(member.ID, best) {
 			best = member.ID
 		}
 	}
@@ -116,6 +118,14 @@ func (v *View) canLeadNext(member *cluster.Member) bool {
 	isOtherVoter := member.Suffrage == cluster.Voter && member.ID != v.Self
 	wouldHandOverAgain := v.IsConvicted(member.ID) || v.isLeaving(member.ID) || v.Deleted[member.ID]
 	return isOtherVoter && v.isReady(member) && !wouldHandOverAgain
+}
+
+// leadsBetter reports whether the node id is a better successor than other. A deposed node is the last choice.
+func (v *View) leadsBetter(id, other cluster.NodeID) bool {
+	if v.Deposed[id] != v.Deposed[other] {
+		return v.Deposed[other]
+	}
+	return v.Statuses[id].Applied > v.Statuses[other].Applied
 }
 
 // isLeaving reports whether an operator is removing the node id permanently.

@@ -66,6 +66,8 @@ type Config struct {
 	// is nil, the manager calls that node itself.
 	ProposeToLeader func(ctx context.Context, entry []byte) error
 
+	IsDeposed func(id cluster.NodeID) bool // such a node is the last choice as a successor; may be nil
+
 	// ToleratesPauses is set if the election timeout is longer than the default.
 	ToleratesPauses bool
 }
@@ -131,11 +133,15 @@ func (m *Manager) view(ctx context.Context, r *quorum.Roster) *quorum.View {
 	statuses := m.statuses(ctx)
 	own, _ := m.config.Node.Status(ctx) // after an error, own is the zero status, as for a peer that doesn't respond
 	deleted, unverified := m.deleted(ctx, statuses)
+	deposed := map[cluster.NodeID]bool{}
+	for id := range statuses {
+		deposed[id] = m.config.IsDeposed != nil && m.config.IsDeposed(id)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return &quorum.View{
 		Roster: *r, Self: m.config.ID, Own: own, Statuses: statuses, Contradicted: m.suspects.Contradicted(),
-		Deleted: deleted, Unverified: unverified,
+		Deleted: deleted, Unverified: unverified, Deposed: deposed,
 	}
 }
 

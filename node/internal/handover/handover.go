@@ -169,14 +169,12 @@ func (f *Followers) FindSuccessorOf(ctx context.Context, leader, wanted cluster.
 		reason = errors.New("it is not a voting member of the cluster")
 	}
 
-	isDeposed := func(voter cluster.Incarnation) bool { return f.Judge.IsDeposed(voter.Node) }
-	if preferred := slices.DeleteFunc(slices.Clone(voters), isDeposed); len(preferred) > 0 {
-		voters = preferred
-	}
-
 	check := func(ctx context.Context, voter cluster.Incarnation) error { return f.checkFit(ctx, &roster, voter) }
+	var lastChoice cluster.NodeID
 	for voter, err := range ask.All(ctx, voters, check) {
 		switch {
+		case err == nil && f.Judge.IsDeposed(voter.Node):
+			lastChoice = voter.Node
 		case err == nil:
 			return voter.Node, nil
 		case wanted == "":
@@ -184,6 +182,9 @@ func (f *Followers) FindSuccessorOf(ctx context.Context, leader, wanted cluster.
 		default:
 			reason = err
 		}
+	}
+	if lastChoice != "" {
+		return lastChoice, nil
 	}
 	return "", reason
 }
@@ -217,10 +218,6 @@ func (f *Followers) Transfer(ctx context.Context, to cluster.NodeID) error {
 func (f *Followers) HandOver(ctx context.Context, to cluster.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(directory.AskTimeout))
 	defer cancel()
-
-	if f.Judge.IsDeposed(to) { // the caller's choice knows nothing of deposals, and any fit successor serves its purpose
-		to = ""
-	}
 	return f.transfer(ctx, f.Raft.Member(), to)
 }
 
