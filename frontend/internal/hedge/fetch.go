@@ -17,7 +17,7 @@ import (
 // A node gets twice the usual time of a fetch plus minPatience, but at most maxPatience. Then the next is asked, too.
 const (
 	minPatience = 25 * time.Millisecond
-	maxPatience = 250 * time.Millisecond
+	maxPatience = 2 * time.Second
 )
 
 var (
