@@ -31,10 +31,13 @@ func TestFigures(t *testing.T) {
 	}{
 		// The requests took 10, 10, 20, 40 and 70 ms. No write was acknowledged between 25 and 60.
 		{from: 0, to: 100, want: Figures{
-			answers: 5, p50: 20 * ms, p90: 70 * ms, p99: 70 * ms, max: 70 * ms, slowestRead: 40 * ms, Pause: (60 - 25) * ms,
+			answers: 5, p50: 20 * ms, p90: 70 * ms, p99: 70 * ms, max: 70 * ms, slowestRead: 40 * ms, SlowestWrite: 70 * ms,
+			Pause: (60 - 25) * ms,
 		}},
 		// The last request begins just within the period, but is acknowledged after it.
-		{from: 96, to: 300, want: Figures{answers: 1, p50: 10 * ms, p90: 10 * ms, p99: 10 * ms, max: 10 * ms, Pause: (300 - 96) * ms}},
+		{from: 96, to: 300, want: Figures{
+			answers: 1, p50: 10 * ms, p90: 10 * ms, p99: 10 * ms, max: 10 * ms, SlowestWrite: 10 * ms, Pause: (300 - 96) * ms,
+		}},
 		// A period without requests is one long pause.
 		{from: 400, to: 500, want: Figures{Pause: 100 * ms}},
 	} {
