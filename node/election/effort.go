@@ -11,16 +11,18 @@ import (
 
 const (
 	// An execution is remembered for executionMemory times its duration, because the leader may need that much longer for
-	// the same entries. It is remembered for at least minExecutionMemory, so that callers of Effort don't miss it.
+	// the same entries. It is remembered for at least minExecutionMemory, so that callers of Effort don't miss it. After
+	// maxExecutionMemory, a node that has finished would serve better than a leader that hasn't.
 	executionMemory    = 3
 	minExecutionMemory = 100 * time.Millisecond
+	maxExecutionMemory = time.Second
 )
 
 // Effort returns how long this node's disk and state machine take, and whether it has a backlog.
 func (m *Member) Effort() quorum.Effort {
 	isStuck := m.config.Executor != nil && m.config.Executor.Stuck() != nil // it skips the entries, so none are queued
 	return quorum.Effort{
-		Disk:         m.watchdog.slowestOrRunning(),
+		Disk:         m.watchdog.usualOrRunning(),
 		Execution:    m.executions.slowest(),
 		IsBacklogged: isStuck || m.raft.Stats()["fsm_pending"] != "0",
 	}
@@ -69,7 +71,7 @@ func (e *executions) end() {
 	now := time.Now()
 	if took := now.Sub(e.running); took >= e.longest || now.After(e.until) {
 		e.longest = took
-		e.until = now.Add(max(executionMemory*took, minExecutionMemory))
+		e.until = now.Add(min(max(executionMemory*took, minExecutionMemory), maxExecutionMemory))
 	}
 	e.running = time.Time{}
 }

@@ -69,14 +69,18 @@ func (w *watchdog) slowest() time.Duration {
 	return w.pace.recent.slowest()
 }
 
-// slowestOrRunning is like slowest, but includes the write that is running.
-func (w *watchdog) slowestOrRunning() time.Duration {
+// usualOrRunning returns the median duration of the recent writes, or that of the running write if it is longer. Unlike
+// slowest, it forgets a single slow write as soon as that is over.
+func (w *watchdog) usualOrRunning() (took time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.writing == 0 {
-		return w.pace.recent.slowest()
+	if len(w.pace.recent) > 0 {
+		took = w.pace.recent.median()
 	}
-	return max(w.pace.recent.slowest(), time.Since(w.since))
+	if w.writing > 0 {
+		took = max(took, time.Since(w.since))
+	}
+	return took
 }
 
 // slowDisk returns the median duration of the recent writes if the disk is slow, and otherwise 0.

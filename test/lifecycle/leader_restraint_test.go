@@ -57,8 +57,9 @@ func TestSlownessOfAllNodesCausesAtMostOneElection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
-				elections := f.countElections()
 				test.slowDown(f)
+				time.Sleep(3 * time.Second) // until the probes have measured the distance, which would look like a dead leader
+				elections := f.countElections()
 				f.bookFor(75 * time.Second) // longer than the first pause
 
 				if got := elections(); got != test.want {

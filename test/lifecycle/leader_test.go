@@ -119,6 +119,20 @@ func TestBusyLeaderRaisesNoAlarm(t *testing.T) {
 	})
 }
 
+func TestEarlierSlowWriteDoesNotExcuseTheLeader(t *testing.T) {
+	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+		f.bookFor(time.Second)
+		f.diskDelay.Store(int64(900 * time.Millisecond))
+		f.book(f.core)
+		f.diskDelay.Store(0)
+
+		f.breakLeader(rejects)
+		if took := f.timeBooking(); took > resumeLimit {
+			f.t.Errorf("the booking took %v, want at most %v", took, resumeLimit)
+		}
+	})
+}
+
 func TestLeaderThatFailsRegistrationsIsDeposed(t *testing.T) {
 	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
 		faulty := f.breakLeader(onlyFor(cluster.RegisterFrontEndEntry, drops))

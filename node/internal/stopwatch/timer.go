@@ -115,9 +115,8 @@ func (j *Judge) run(t *timer) {
 	defer cancel()
 	defer j.remove(t)
 
-	// On slow disks or links, a duplicate entry would delay the next batch. So the original gets its time first.
-	if allowance := j.effort(t, t.leader.Leader).Allowance(); t.mayBeUnderWay && allowance >= quorum.SlowMargin {
-		wait.Signal(t.done).Wait(ctx, allowance)
+	if t.mayBeUnderWay {
+		j.awaitOriginal(ctx, t)
 	}
 
 	// The stopwatch starts only now, because a faulty front end may never have sent the write to the leader.
@@ -128,6 +127,18 @@ func (j *Judge) run(t *timer) {
 
 	if hasTermEnded && delay.Excess >= quorum.FailureMargin {
 		j.conclude(ctx, t)
+	}
+}
+
+// awaitOriginal gives the front end's own request its allowance, if that is long. On slow disks or links, a duplicate
+// entry would delay the next batch. The allowance is read again and again, because what caused it may be over.
+func (j *Judge) awaitOriginal(ctx context.Context, t *timer) {
+	for began := time.Now(); !isClosed(t.done); {
+		allowance := j.effort(t, t.leader.Leader).Allowance()
+		isLong := allowance >= quorum.SlowMargin
+		if !isLong || time.Since(began) >= min(allowance, j.timerLife()) || !wait.Signal(t.done).Wait(ctx, readInterval) {
+			return
+		}
 	}
 }
 
