@@ -27,7 +27,7 @@ const (
 type Effort struct {
 	RoundTrip    time.Duration // of a packet to the leader
 	Bytes        int           // of the write
-	Disk         time.Duration // of the slowest recent or running write to the follower's log
+	Disk         time.Duration // of a usual write to the follower's log, or of the running one if that is slower
 	Execution    time.Duration // of the slowest recent or running execution of entries
 	Pause        time.Duration // for which the follower's process has just been held up
 	IsBacklogged bool          // committed entries are waiting for the follower's state machine
