@@ -2,7 +2,10 @@ package election
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"log/slog"
+	"reflect"
 	"testing"
 	"time"
 
@@ -66,5 +69,34 @@ func TestDamagedEntryIsReadFromDisk(t *testing.T) {
 					return fmt.Sprint("sent intact: ", bytes.Equal(<-sent, <-log.stored))
 				})
 		})
+	}
+}
+
+func TestCacheReturnsNoDamagedHeader(t *testing.T) {
+	data := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RestoreEntry, Backup: cluster.BackupID{Index: 1}})
+	want := raft.Log{Index: 7, Term: 3, Type: raft.LogCommand, Data: data, AppendedAt: time.Unix(1000, 0)}
+
+	for field, damage := range map[string]func(*raft.Log){
+		"index":  func(entry *raft.Log) { entry.Index ^= 1 },
+		"term":   func(entry *raft.Log) { entry.Term ^= 1 },
+		"type":   func(entry *raft.Log) { entry.Type ^= 1 },
+		"time":   func(entry *raft.Log) { entry.AppendedAt = time.Unix(1001, 0) },
+		"length": func(entry *raft.Log) { entry.Data = nil },
+	} {
+		disk := raft.NewInmemStore()
+		cache, err := newCheckedCache(disk, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		cached, stored := want, want // this store keeps the pointer, so it needs its own copy
+		if err := errors.Join(cache.StoreLog(&cached), disk.StoreLog(&stored)); err != nil {
+			t.Fatal(err)
+		}
+
+		damage(&cached)
+		var got raft.Log
+		if err := cache.GetLog(want.Index, &got); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("with a damaged %s: %+v, %v; want %+v", field, got, err, want)
+		}
 	}
 }
