@@ -31,6 +31,12 @@ const (
 	lateWrites = 5
 	lateWindow = 10 * time.Second
 	lateShare  = 3
+	// A quiet cluster never has that many writes. There, a leader is slow if it has delayed seriesWrites writes in a row,
+	// over at least seriesTime. Writes count as in a row if at most seriesGap entries lie between them, which allows for the
+	// followers' duplicates.
+	seriesWrites = 3
+	seriesTime   = 4 * time.Second
+	seriesGap    = 16
 	// maxTimings limits how many timed writes are kept, however many the front ends send.
 	maxTimings = 256
 )
@@ -40,7 +46,15 @@ type Complaints struct {
 	overdue  overdueWrite // the write with the longest delay
 	timings  []timing     // the writes that were executed within lateWindow, oldest first
 	lastLate time.Time    // when the last late one of those was executed
+	series   lateSeries   // ends at lastLate
+	logEnd   uint64       // see LogEndsAt
 	demanded time.Time
+}
+
+// lateSeries is a number of late writes in a row.
+type lateSeries struct {
+	writes int
+	began  time.Time // when the first one was executed
 }
 
 type overdueWrite struct {
@@ -66,6 +80,14 @@ func (c *Complaints) Waiting(charge cluster.Charge, delay Delay, now time.Time) 
 	}
 }
 
+// LogEndsAt records the index of the follower's last entry. The caller calls it before each call of Executed.
+func (c *Complaints) LogEndsAt(index uint64) {
+	if index > c.logEnd+seriesGap { // no front end has found the writes in between slow
+		c.series = lateSeries{}
+	}
+	c.logEnd = index
+}
+
 // Executed records the final delay of a write that was timed from started until now.
 func (c *Complaints) Executed(started time.Time, delay Delay, now time.Time) {
 	if delay.Excess >= SlowMargin {
@@ -74,6 +96,16 @@ func (c *Complaints) Executed(started time.Time, delay Delay, now time.Time) {
 		}
 		c.lastLate = now
 	}
+
+	switch {
+	case delay.Excess < SlowMargin || delay.IsStrained:
+		c.series = lateSeries{}
+	case c.series.writes == 0:
+		c.series = lateSeries{writes: 1, began: now}
+	default:
+		c.series.writes++
+	}
+
 	c.timings = append(c.timings, timing{ended: now, delay: delay})
 	c.timings = c.timings[max(0, len(c.timings)-maxTimings):]
 }
@@ -89,6 +121,11 @@ func (c *Complaints) Charge(now time.Time) (cluster.Charge, Delay) {
 	}
 	if now.Sub(c.overdue.read) < overdueMemory {
 		return c.overdue.charge, c.overdue.delay
+	}
+
+	isLongSeries := c.series.writes >= seriesWrites && c.lastLate.Sub(c.series.began) >= seriesTime
+	if isLongSeries && now.Sub(c.lastLate) < lateWindow {
+		return cluster.DelaysWrites, Delay{Excess: SlowMargin}
 	}
 
 	c.timings = slices.DeleteFunc(c.timings, func(t timing) bool { return now.Sub(t.ended) >= lateWindow })

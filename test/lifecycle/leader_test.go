@@ -208,6 +208,19 @@ func TestSlowLeaderIsDeposed(t *testing.T) {
 	}
 }
 
+func TestSlowLeaderOfQuietClusterIsDeposed(t *testing.T) {
+	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+		slow := f.breakLeader(delays(300 * time.Millisecond))
+		for range 3 {
+			time.Sleep(6 * time.Second)
+			f.book(f.core)
+		}
+
+		time.Sleep(time.Second)
+		f.expectProblem(slow, cluster.Deposed)
+	})
+}
+
 // The followers find nothing wrong with such a leader, so the front end has to take their route.
 func TestFrontEndKeepsRelayingIfOnlyThatWorks(t *testing.T) {
 	for name, bug := range map[string]leaderBug{"rejects": rejects, "drops": drops, "delays": delays(500 * time.Millisecond)} {

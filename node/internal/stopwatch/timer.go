@@ -222,7 +222,10 @@ func (j *Judge) measure(ctx context.Context, t *timer, watch *quorum.Stopwatch) 
 		case t.charge != cluster.FailsWrite: // no customer has waited for it
 			return delay, false
 		case isClosed(t.responded) || delay.Excess >= quorum.SlowMargin:
-			j.addEvidence(t, delay, func(evidence *quorum.Complaints) { evidence.Executed(watch.Started, delay, read) })
+			j.addEvidence(t, delay, func(evidence *quorum.Complaints) {
+				evidence.LogEndsAt(member.LastIndex())
+				evidence.Executed(watch.Started, delay, read)
+			})
 			return delay, false
 		default:
 			// What was executed is the front end's original, which had a head start of unknown length. Only the response
