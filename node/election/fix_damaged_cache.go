@@ -45,7 +45,7 @@ type entryHeader struct {
 	length      int
 }
 
-func headerOf(entry *raft.Log) entryHeader {
+func entryHeaderOf(entry *raft.Log) entryHeader {
 	return entryHeader{
 		index: entry.Index, term: entry.Term, kind: entry.Type, appended: entry.AppendedAt.UnixMilli(), length: len(entry.Data),
 	}
@@ -61,7 +61,7 @@ func (c *checkedCache) StoreLog(entry *raft.Log) error { return c.StoreLogs([]*r
 func (c *checkedCache) StoreLogs(entries []*raft.Log) error {
 	c.mu.Lock()
 	for _, entry := range entries {
-		c.headers[entry.Index%logCacheEntries] = headerOf(entry)
+		c.headers[entry.Index%logCacheEntries] = entryHeaderOf(entry)
 	}
 	c.mu.Unlock()
 	return c.LogCache.StoreLogs(entries)
@@ -79,7 +79,7 @@ func (c *checkedCache) GetLog(index uint64, entry *raft.Log) error {
 		return err
 	}
 	hasChecksum := entry.Type == raft.LogCommand && len(entry.Data) > 0
-	isDamaged := headerOf(entry) != header || hasChecksum && cluster.CheckEntry(entry.Data) != nil
+	isDamaged := entryHeaderOf(entry) != header || hasChecksum && cluster.CheckEntry(entry.Data) != nil
 	if isDamaged && c.reported.Swap(index) != index {
 		c.logger.Error("an entry was damaged in this node's memory, and is read from the disk instead; test the "+
 			"server's memory if this recurs", "index", index)
