@@ -36,7 +36,7 @@ const (
 	// followers' duplicates.
 	seriesWrites = 3
 	seriesTime   = 4 * time.Second
-	seriesGap    = 16
+	seriesGap    = 10
 	// maxTimings limits how many timed writes are kept, however many the front ends send.
 	maxTimings = 256
 )

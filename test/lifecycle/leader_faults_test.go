@@ -39,6 +39,18 @@ func delays(by time.Duration) leaderBug {
 	}
 }
 
+// stalls holds up one batch in every for duration. The followers' copies of it wait only for the rest of that time.
+func stalls(duration time.Duration, every uint64) leaderBug {
+	var ends sync.Map // by batch number
+	return func(_ context.Context, entry *cluster.Entry) error {
+		if entry.Batch.Number%every == 0 {
+			end, _ := ends.LoadOrStore(entry.Batch.Number, time.Now().Add(duration))
+			time.Sleep(time.Until(end.(time.Time)))
+		}
+		return nil
+	}
+}
+
 // onlyFor restricts bug to the entries of one kind.
 func onlyFor(kind cluster.EntryKind, bug leaderBug) leaderBug {
 	return func(ctx context.Context, entry *cluster.Entry) error {

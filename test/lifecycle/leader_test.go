@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -205,6 +206,21 @@ func TestSlowLeaderIsDeposed(t *testing.T) {
 				f.expectProblem(slow, cluster.Deposed)
 			})
 		})
+	}
+}
+
+// Such a stall is nearly over once the write counts as slow.
+func TestLeaderThatStallsRegularlyIsDeposed(t *testing.T) {
+	for _, every := range []uint64{1, 2, 4} {
+		for stall := 230 * time.Millisecond; stall < 500*time.Millisecond; stall += 80 * time.Millisecond {
+			t.Run(fmt.Sprintf("%v for one batch in %d", stall, every), func(t *testing.T) {
+				runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+					slow := f.breakLeader(onlyForBookings(stalls(stall, every)))
+					f.bookFor(14 * time.Second)
+					f.expectProblem(slow, cluster.Deposed)
+				})
+			})
+		}
 	}
 }
 

@@ -184,9 +184,10 @@ func (r *batchRun) run() {
 		if hasRequests := r.proposeIfDue(view); !hasRequests {
 			return
 		}
-		r.escalateIfDue(view)
+		escalationDue := r.escalateIfDue(view)
 
 		select {
+		case <-escalationDue:
 		case <-r.batch.voted: // count again
 		case <-view.Replaced: // the leader or the voters may have changed
 		case ended := <-r.ended:
@@ -261,6 +262,7 @@ func (r *batchRun) noteMajority(v *members.View, took time.Duration) {
 	r.noteRoute(v, took)
 	r.proposer.metrics.Decided.Observe(took.Seconds())
 	r.session.window.decided(took)
+	r.proposer.escalator.noteBatch(v, took)
 	// With near nodes, the next batch starts only after this one, and may wait briefly for this batch's clients.
 	if r.distance == near {
 		r.session.fillWait.answering(len(r.batch.requests), r.proposer.queue.length(), took)

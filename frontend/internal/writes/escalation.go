@@ -20,15 +20,80 @@ const (
 	escalationPause = 500 * time.Millisecond
 	// escalationTimeout limits the wait for the followers' responses. Their timers continue after it.
 	escalationTimeout = 10 * time.Second
+	// slowMemory is for how long a slow batch makes later ones be escalated sooner.
+	slowMemory = 10 * time.Second
+	// During that time, a batch is escalated once it has taken minHeadStart longer than a fast one, so that those don't use up
+	// the turns. With near nodes, that is after maxHeadStart at the latest.
+	minHeadStart = 10 * time.Millisecond
+	maxHeadStart = 50 * time.Millisecond
+	// After steadilySlow slow batches in a row, the next one is expected to be slow, too.
+	steadilySlow = 3
+	// briefDelay is the longest time of a slow batch that the followers have to see from near its start. Longer batches
+	// outlast escalationPause, so each is escalated earlier than the one before.
+	briefDelay = escalationPause + 2*VoteTimeout
 )
 
 // slowAfter returns from when a write counts as slow. The allowance for distance is that of a commit.
 func slowAfter(v *members.View) time.Duration { return quorum.SlowMargin + 2*roundTripOf(v) }
 
-// escalator limits how often entries are escalated. It is safe for concurrent use.
+// escalator decides when, and how often, entries are escalated. It is safe for concurrent use.
 type escalator struct {
-	mu   sync.Mutex
-	last time.Time
+	mu         sync.Mutex
+	last       time.Time     // of an escalation
+	slowAt     time.Time     // when the last slow batch was decided
+	slowTook   time.Duration // how long that batch took
+	slowInARow int           // how many of the last batches were slow
+	fastTook   time.Duration // how long the last batch took that wasn't slow
+}
+
+// noteBatch records that a batch has taken the time took under v.
+func (e *escalator) noteBatch(v *members.View, took time.Duration) {
+	isSlow := took >= quorum.SlowMargin && took >= slowAfter(v) // the first test spares most batches the round-trip times
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !isSlow {
+		e.slowInARow = 0
+		e.fastTook = took
+		return
+	}
+	e.slowInARow++
+	e.slowAt = time.Now()
+	e.slowTook = took
+}
+
+// hasSeenSlowBatch reports whether the previous batch, or a recent one, was slow.
+func (e *escalator) hasSeenSlowBatch() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.slowInARow > 0 || time.Since(e.slowAt) < slowMemory
+}
+
+// dueAfter returns how long after started a batch should be escalated. slow is the result of slowAfter.
+//
+// The followers time only the part of a delay that follows the escalation. If batches were always escalated once they
+// are slow, a leader that regularly stalls for less than twice that time would seem punctual.
+func (e *escalator) dueAfter(started time.Time, slow time.Duration) time.Duration {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	distance := slow - quorum.SlowMargin
+	early := min(e.fastTook+minHeadStart, distance+maxHeadStart)
+	isRecurring := started.Sub(e.slowAt) < slowMemory
+	isTurnLate := e.last.Add(escalationPause).Sub(started) > early
+	switch {
+	case isRecurring && isTurnLate && e.slowTook < briefDelay:
+		// The followers would see only the end of this delay, and the next batch's turn would be just as late. So this
+		// batch leaves the turn to that one, unless it takes much longer than expected.
+		return e.slowTook + quorum.SlowMargin
+	case e.slowInARow >= steadilySlow:
+		return 0
+	case isRecurring:
+		return early
+	case e.slowInARow > 0: // writes are rare, so no other batch needs the turn
+		return 0
+	}
+	return slow
 }
 
 // takeTurn returns the followers in v to which an entry should be escalated now. It returns nil if the last escalation
@@ -84,23 +149,29 @@ func escalate(ctx context.Context, followers []*members.Node, majority int, entr
 	return outcome
 }
 
-// isEscalationDue reports whether the batch is slow, or likely to be because the previous one was.
-func (r *batchRun) isEscalationDue(v *members.View) bool {
-	longest := max(time.Since(r.started), r.session.window.lastTook())
-	return longest >= quorum.SlowMargin && longest >= slowAfter(v) // the first test spares most batches the round-trip times
+// escalateIfDue escalates the entry of the latest attempt, if that is due. The caller calls it again after VoteTimeout, or
+// when it receives from due, which may be nil.
+func (r *batchRun) escalateIfDue(v *members.View) (due <-chan time.Time) {
+	isUnderWay := r.state == proposed || r.state == applied // so the requests are marked as proposed
+	if !isUnderWay || r.isRejectedByAll {
+		return nil
+	}
+
+	escalator, waited := &r.proposer.escalator, time.Since(r.started)
+	if waited < quorum.SlowMargin && !escalator.hasSeenSlowBatch() { // spares most batches the round-trip times and the timer
+		return nil
+	}
+	if remaining := escalator.dueAfter(r.started, slowAfter(v)) - waited; remaining > 0 {
+		return time.After(remaining)
+	}
+	if followers := escalator.takeTurn(v); followers != nil {
+		r.escalateTo(v, followers)
+	}
+	return nil
 }
 
-// escalateIfDue escalates the entry of the latest attempt, if that is due.
-func (r *batchRun) escalateIfDue(v *members.View) {
-	isUnderWay := r.state == proposed || r.state == applied // so the requests are marked as proposed
-	if !isUnderWay || r.isRejectedByAll || !r.isEscalationDue(v) {
-		return
-	}
-	followers := r.proposer.escalator.takeTurn(v)
-	if followers == nil {
-		return
-	}
-
+// escalateTo gives the entry of the latest attempt to followers, in the background.
+func (r *batchRun) escalateTo(v *members.View, followers []*members.Node) {
 	r.mayBeApplied++
 	r.escalatedAt = time.Now()
 	entry := r.attempt.entry
