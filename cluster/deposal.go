@@ -17,6 +17,7 @@ const (
 	FailsIndex           // the follower was not told which entries are committed
 	DelaysWrites         // several writes were late
 	FailsTransfer        // an operator wants another leader, and the leader has not handed over
+	Resigns              // the leader kept responding, but said that it could no longer lead
 )
 
 // String completes the sentence "It lost leadership because ...".
@@ -34,6 +35,8 @@ func (c Charge) String() string {
 		return "it kept delaying writes"
 	case FailsTransfer:
 		return "it did not hand over when an operator asked it to"
+	case Resigns:
+		return "it could not store, send or apply writes, although it kept responding"
 	}
 	return "of an unknown reason"
 }
@@ -54,8 +57,8 @@ const (
 	ProvenFaulty                       // and the deposed leader had not merely stalled
 )
 
-// Deposal says that a majority has replaced a leader because of its complaints. It is no conviction: the node keeps its
-// data and its vote.
+// Deposal says that a majority has replaced a leader because of its complaints, or because it resigned. It is no
+// conviction: the node keeps its data and its vote.
 type Deposal struct {
 	Complaint
 	Outcome DeposalOutcome

@@ -108,7 +108,11 @@ func (d *Deposals) Bars(id cluster.NodeID, voters Voters, now time.Time) bool {
 		}
 		return 0
 	}
-	ranked := d.Current(now) // the most suspect first
+	// A node that resigns holds up writes only for a moment, so an operator may still choose it.
+	hasResigned := func(known cluster.Deposal) bool {
+		return known.Charge == cluster.Resigns && known.Outcome != cluster.ProvenFaulty
+	}
+	ranked := slices.DeleteFunc(d.Current(now), hasResigned) // the most suspect first
 	slices.SortFunc(ranked, func(a, b cluster.Deposal) int {
 		return cmp.Or(cmp.Compare(isProven(b), isProven(a)), cmp.Compare(b.Against.Term, a.Against.Term))
 	})
@@ -125,11 +129,16 @@ func (d *Deposals) Bars(id cluster.NodeID, voters Voters, now time.Time) bool {
 	return false
 }
 
+// isFromStopwatch reports whether charge rests on the followers' timing. Only those elections need to be limited.
+func isFromStopwatch(charge cluster.Charge) bool {
+	return charge != cluster.FailsTransfer && charge != cluster.Resigns
+}
+
 // Permits reports whether a follower may complain about charge, which rests on delay.
 func (d *Deposals) Permits(charge cluster.Charge, delay Delay, voters Voters, now time.Time) bool {
 	recent := 0
 	for _, known := range d.Current(now) {
-		if known.Charge != cluster.FailsTransfer && known.Age < deposalMemory {
+		if isFromStopwatch(known.Charge) && known.Age < deposalMemory {
 			recent++
 		}
 	}
@@ -163,7 +172,7 @@ func (d *Deposals) pausedUntil(voters Voters) (until time.Time) {
 	var last time.Time // the end of the last pause, or a later deposal
 	for i := range d.all {
 		known := &d.all[i]
-		if known.Charge == cluster.DelaysWrites || known.Charge == cluster.FailsTransfer { // no write has failed
+		if known.Charge == cluster.DelaysWrites || !isFromStopwatch(known.Charge) { // no write was overdue
 			continue
 		}
 

@@ -53,3 +53,13 @@ func (s Signal) Wait(ctx context.Context, atMost time.Duration) bool {
 	}
 	return ctx.Err() == nil
 }
+
+// IsClosed reports whether done is closed, without waiting. Nothing may ever be sent on done.
+func IsClosed(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
+	}
+}

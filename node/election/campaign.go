@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems/cluster"
@@ -43,6 +44,7 @@ type election struct {
 	watchdog  *watchdog
 	patience  *patience
 	detector  *failureDetector
+	resigned  atomic.Pointer[sighting] // see LastResignation
 
 	silences condition.Set[cluster.Suspicion] // limits log lines: front ends repeat a suspicion until it is resolved
 	failures condition.Condition              // limits log lines about failed campaigns
@@ -105,6 +107,9 @@ func (e *election) isGone(ctx context.Context, s cluster.Suspicion) (bool, error
 	}
 	if e.config.Work.Err() != nil { // the probe may have failed only because this node is stopping
 		return false, cluster.ErrStopping
+	}
+	if p.hasResigned && e.follows(p.of) { // in a handover, the leader steps down after the next term has begun
+		e.resigned.Store(&sighting{p.of, time.Now()})
 	}
 	return p.gone && p.of == s, nil
 }

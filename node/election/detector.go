@@ -47,14 +47,27 @@ type failureDetector struct {
 	current  *probe            // the running probe, or nil
 	next     *probe            // the probe that callers are waiting for, or nil
 	slowest  quorum.Slowest    // the response times of the observed leader
+
+	confirmed sighting // the last probe to which a leader responded that it leads; only run uses it
 }
 
 // probe is one request that asks a leader whether it still leads.
 type probe struct {
-	of      cluster.Suspicion // the leader and its term
-	decided chan struct{}     // is closed when gone is set
-	gone    bool              // the leader does not respond, or no longer leads
+	of          cluster.Suspicion // the leader and its term
+	decided     chan struct{}     // is closed when gone is set
+	gone        bool              // the leader does not respond, or no longer leads
+	hasResigned bool              // see resignation.go; is set before gone
 }
+
+// probeAnswer is a leader's response to a probe.
+type probeAnswer int
+
+const (
+	noAnswer probeAnswer = iota
+	stillLeads
+	hasMovedOn // it is starting or stopping, or knows a later term
+	hasGivenUp // it is still in its term, but has stepped down or cannot write
+)
 
 func newFailureDetector(config *Config, r *raft.Raft) *failureDetector {
 	return &failureDetector{config: config, raft: r, wanted: wait.NewSignal(),
@@ -134,9 +147,7 @@ func (d *failureDetector) end(took time.Duration) {
 
 // decide sets the result and wakes the callers that are waiting for it. Only the first call has an effect.
 func (p *probe) decide(gone bool) {
-	select {
-	case <-p.decided:
-	default:
+	if !wait.IsClosed(p.decided) {
 		p.gone = gone
 		close(p.decided)
 	}
@@ -183,13 +194,10 @@ func (d *failureDetector) probe() {
 	}
 	ctx, cancel := context.WithTimeout(d.config.Work, d.config.tolerant(maxProbe))
 	defer cancel()
-	type answer struct{ leads, came bool }
-	answers := make(chan answer, 1)
+	answers := make(chan probeAnswer, 1)
 	started := time.Now()
 	go func() { // returns when ctx ends; the loop below always waits for it
-		var a answer
-		a.leads, a.came = asksLeader(ctx, leader, target)
-		answers <- a
+		answers <- asksLeader(ctx, leader, target)
 	}()
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
@@ -198,10 +206,11 @@ func (d *failureDetector) probe() {
 	for {
 		select {
 		case a := <-answers:
-			if a.came {
+			if a != noAnswer {
 				took = time.Since(started)
 			}
-			p.decide(!a.leads)
+			d.noteAnswer(p, a, started)
+			p.decide(a != stillLeads)
 			return
 		case <-timer.C:
 			// A leader from which Raft has heard since the probe began gets more time.
@@ -219,23 +228,26 @@ func (d *failureDetector) probe() {
 }
 
 // asksLeader asks leader whether it leads in target.Term or a newer term. It retries until a response arrives or ctx
-// ends. came reports whether one has arrived.
-func asksLeader(ctx context.Context, leader Peer, target cluster.Suspicion) (leads, came bool) {
+// ends.
+func asksLeader(ctx context.Context, leader Peer, target cluster.Suspicion) probeAnswer {
 	for {
 		opinion, err := leader.Suspect(ctx, target)
-		if err == nil {
-			return !opinion.Agrees, true
-		}
-		switch kind := cluster.KindOf(err); {
+		switch {
+		case err == nil && !opinion.Agrees:
+			return stillLeads
+		case err == nil && opinion.Term == target.Term:
+			return hasGivenUp
+		case err == nil:
+			return hasMovedOn
 		case ctx.Err() != nil:
-			return false, false
-		case kind == cluster.NotReady: // the node is starting or stopping, so it does not lead
-			return false, true
-		case kind == cluster.BadRequest: // an older version, which does not know this request but is alive
-			return true, true
+			return noAnswer
+		case cluster.KindOf(err) == cluster.NotReady: // the node is starting or stopping, so it does not lead
+			return hasMovedOn
+		case cluster.KindOf(err) == cluster.BadRequest: // an older version, which does not know this request but is alive
+			return stillLeads
 		}
 		if !wait.For(ctx, reconnectPause) { // the connection broke
-			return false, false
+			return noAnswer
 		}
 	}
 }

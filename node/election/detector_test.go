@@ -58,21 +58,21 @@ func (a *scriptedLeader) Suspect(context.Context, cluster.Suspicion) (cluster.Op
 func TestAsksLeader(t *testing.T) {
 	broken := &cluster.ReplicaError{Kind: cluster.UnknownOutcome, Err: errors.New("connection broke")}
 	for name, c := range map[string]struct {
-		errors           []error
-		leads, responded bool
-		asked            int
+		errors []error
+		want   probeAnswer
+		asked  int
 	}{
-		"it leads":               {leads: true, responded: true, asked: 1},
-		"the connection broke":   {errors: []error{broken, &cluster.ReplicaError{Kind: cluster.NotApplied, Err: nil}}, leads: true, responded: true, asked: 3},
-		"it starts again":        {errors: []error{broken, &cluster.ReplicaError{Kind: cluster.NotReady, Err: errors.New("the node is starting")}}, leads: false, responded: true, asked: 2},
-		"it is an older version": {errors: []error{&cluster.ReplicaError{Kind: cluster.BadRequest, Err: nil}}, leads: true, responded: true, asked: 1},
+		"it leads":               {want: stillLeads, asked: 1},
+		"the connection broke":   {errors: []error{broken, &cluster.ReplicaError{Kind: cluster.NotApplied, Err: nil}}, want: stillLeads, asked: 3},
+		"it starts again":        {errors: []error{broken, &cluster.ReplicaError{Kind: cluster.NotReady, Err: errors.New("the node is starting")}}, want: hasMovedOn, asked: 2},
+		"it is an older version": {errors: []error{&cluster.ReplicaError{Kind: cluster.BadRequest, Err: nil}}, want: stillLeads, asked: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				leader := &scriptedLeader{errors: c.errors}
-				leads, responded := asksLeader(t.Context(), leader, cluster.Suspicion{})
-				if leads != c.leads || responded != c.responded || leader.asked != c.asked {
-					t.Errorf("leads %t, responded %t, asked %d times; want %+v", leads, responded, leader.asked, c)
+				got := asksLeader(t.Context(), leader, cluster.Suspicion{})
+				if got != c.want || leader.asked != c.asked {
+					t.Errorf("the answer is %d, after %d questions; want %+v", got, leader.asked, c)
 				}
 			})
 		})
@@ -81,7 +81,7 @@ func TestAsksLeader(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), maxProbe)
 		defer cancel()
 		began := time.Now()
-		_, responded := asksLeader(ctx, &scriptedLeader{}, cluster.Suspicion{})
+		responded := asksLeader(ctx, &scriptedLeader{}, cluster.Suspicion{}) != noAnswer
 		if !responded || time.Since(began) != 0 {
 			t.Errorf("responded %t after %v", responded, time.Since(began))
 		}
@@ -89,7 +89,7 @@ func TestAsksLeader(t *testing.T) {
 		for range 2 * maxProbe / reconnectPause { // more errors than there is time for attempts
 			unreachable.errors = append(unreachable.errors, broken)
 		}
-		if _, responded := asksLeader(ctx, unreachable, cluster.Suspicion{}); responded || time.Since(began) != maxProbe {
+		if responded := asksLeader(ctx, unreachable, cluster.Suspicion{}) != noAnswer; responded || time.Since(began) != maxProbe {
 			t.Errorf("responded %t after %v, want no answer and %v", responded, time.Since(began), maxProbe)
 		}
 	})

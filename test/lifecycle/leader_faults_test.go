@@ -11,6 +11,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/peer/replica"
+	"dems/internal/wait"
 	"dems/node"
 	"dems/test/faultnet"
 	"dems/test/internal/story"
@@ -86,6 +87,7 @@ type faultyLeaders struct {
 	*scenario
 	bugs      sync.Map     // the leaderBug of each node that has one
 	liars     sync.Map     // the nodes that complain falsely
+	stuck     sync.Map     // for a node whose state machine hangs, the time until which it does
 	diskDelay atomic.Int64 // of each write on every node, as a time.Duration
 }
 
@@ -106,6 +108,11 @@ func (f *faultyLeaders) configure(config *node.Config) {
 	id := config.ID
 
 	config.Writing = func() { time.Sleep(time.Duration(f.diskDelay.Load())) }
+	config.Applying = func(ctx context.Context, _ uint64) {
+		if until, isStuck := f.stuck.Load(id); isStuck {
+			wait.For(ctx, time.Until(until.(time.Time)))
+		}
+	}
 	config.Complains = func() bool {
 		_, lies := f.liars.Load(id)
 		return lies

@@ -108,6 +108,48 @@ func TestOneStallRaisesNoAlarm(t *testing.T) {
 	})
 }
 
+// No write is overdue, because the followers have executed the one at which the leader hangs.
+func TestLeaderThatResignsIsReportedAndAvoided(t *testing.T) {
+	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+		resigning := f.WaitLeader()
+		f.stuck.Store(resigning, time.Now().Add(2*time.Second))
+		f.book(f.core)
+		time.Sleep(900 * time.Millisecond)
+		f.bookFor(15 * time.Second)
+		f.expectProblem(resigning, cluster.Deposed)
+
+		for range 4 {
+			if err := f.transfer(""); err != nil || f.WaitLeader() == resigning {
+				f.t.Fatalf("after a transfer: %v, and %s leads; want another node than %s", err, f.WaitLeader(), resigning)
+			}
+			f.bookFor(time.Second)
+		}
+		if err := f.transfer(resigning); err != nil {
+			f.t.Errorf("the transfer to that node: %v", err)
+		}
+	})
+}
+
+func TestLeaderThatWasCutOffIsNotReported(t *testing.T) {
+	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+		elections := f.countElections()
+		stop := f.keepBooking()
+		time.Sleep(time.Second)
+
+		// The leader steps down in its own term, because the followers cannot elect another one either.
+		f.Network.Partition([]string{f.Address("n1")}, []string{f.Address("n2")}, []string{f.Address("n3")})
+		time.Sleep(450 * time.Millisecond)
+		f.Network.Heal()
+		time.Sleep(classificationTime)
+		stop()
+
+		if elections() == 0 {
+			f.t.Error("the leader has kept its term")
+		}
+		f.expectProblem("", "")
+	})
+}
+
 func TestBusyLeaderRaisesNoAlarm(t *testing.T) {
 	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
 		busy := f.breakLeader(func(context.Context, *cluster.Entry) error {

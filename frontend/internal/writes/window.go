@@ -30,15 +30,6 @@ func (f flight) await() {
 	}
 }
 
-func (f flight) hasEnded() bool {
-	select {
-	case <-f:
-		return true
-	default:
-		return false
-	}
-}
-
 // add adds the flight of the next batch. It returns that flight, and the flight of the previous batch or nil.
 func (w *window) add() (own, earlier flight) {
 	earlier = w.newest()
@@ -63,7 +54,7 @@ func (w *window) newest() flight {
 func (w *window) awaitRoom(ctx context.Context, depth int) {
 	for len(w.flights) > 0 {
 		isFull := len(w.flights) >= depth
-		if !isFull && !w.flights[0].hasEnded() {
+		if !isFull && !wait.IsClosed(w.flights[0]) {
 			break
 		}
 		w.flights[0].await()

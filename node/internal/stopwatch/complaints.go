@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	"dems/cluster"
@@ -19,6 +20,8 @@ const (
 	sharingInterval = time.Second
 	// sharingTime is how long after the beginning of a term they are asked in any case.
 	sharingTime = 3 * sharingInterval
+	// resignationMemory is how long a node reports a resignation that no majority has confirmed.
+	resignationMemory = 3 * sharingTime
 	// consultTimeout bounds one question to a voter. It is also how long the response counts as its current complaint.
 	consultTimeout = time.Second
 	// failedDeposalPause is how long a leader that has survived a deposal is left alone, so that it can commit the writes
@@ -178,7 +181,7 @@ func (j *Judge) consult(id cluster.NodeID, peer *consultation, own cluster.Compl
 	}
 
 	reports := map[cluster.NodeID]cluster.LeaderReport{
-		j.config.Self: {Uptime: now.Sub(j.started), Deposals: j.deposals.Current(now)},
+		j.config.Self: {Uptime: now.Sub(j.started), Deposals: j.witnessedLocked(now)},
 	}
 	for id, peer := range j.peers {
 		if age := now.Sub(peer.heard); age < consultTimeout {
@@ -213,16 +216,23 @@ func (j *Judge) Report(theirs cluster.Complaint) cluster.LeaderReport {
 	if j.config.Lies != nil && j.config.Lies() {
 		report.Complaint = cluster.Complaint{Against: leader, Charge: cluster.FailsWrite}
 	}
-	term := j.config.Raft.Member().Term()
 
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, deposal := range j.deposals.Current(time.Now()) {
-		if deposal.Against.Term < term { // otherwise it may still be withdrawn
-			report.Deposals = append(report.Deposals, deposal)
-		}
-	}
+	report.Deposals = j.witnessedLocked(time.Now())
 	return report
+}
+
+// witnessedLocked returns the deposals that this node reports. They include a recent resignation, which counts even on
+// this node only once a majority reports it.
+func (j *Judge) witnessedLocked(now time.Time) []cluster.Deposal {
+	member, all := j.config.Raft.Member(), j.deposals.Current(now)
+	if leader, at := member.LastResignation(); now.Sub(at) < resignationMemory && len(all) < cluster.MaxDeposals {
+		all = append(all, cluster.Deposal{Complaint: cluster.Complaint{Against: leader, Charge: cluster.Resigns}, Age: now.Sub(at)})
+	}
+
+	term := member.Term() // its leader may still stay
+	return slices.DeleteFunc(all, func(deposal cluster.Deposal) bool { return deposal.Against.Term >= term })
 }
 
 // Demand makes this node complain about the leader in against for a moment, because an operator wants another one.

@@ -26,7 +26,7 @@ func (j *Judge) conclude(ctx context.Context, t *timer) {
 	// A leader that always responded promptly was running, and didn't do its work. One that never responds hangs. In
 	// between, it has stalled once or was overloaded, which can happen to any machine.
 	wait.Signal(t.responded).Wait(ctx, hangTime+j.config.Tolerance)
-	if isClosed(t.responded) && t.wasHeldUp {
+	if wait.IsClosed(t.responded) && t.wasHeldUp {
 		return
 	}
 

@@ -90,7 +90,7 @@ func (t *timer) await(ctx context.Context) error {
 	}
 
 	switch {
-	case !isClosed(t.done):
+	case !wait.IsClosed(t.done):
 		return errNotExecuted
 	case t.refusal != "":
 		return cluster.NewReplicaError(cluster.BadRequest, errors.New(t.refusal))

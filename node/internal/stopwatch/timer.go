@@ -133,7 +133,7 @@ func (j *Judge) run(t *timer) {
 // awaitOriginal gives the front end's own request its allowance, if that is long. On slow disks or links, a duplicate
 // entry would delay the next batch. The allowance is read again and again, because what caused it may be over.
 func (j *Judge) awaitOriginal(ctx context.Context, t *timer) {
-	for began := time.Now(); !isClosed(t.done); {
+	for began := time.Now(); !wait.IsClosed(t.done); {
 		allowance := j.effort(t, t.leader.Leader).Allowance()
 		isLong := allowance >= quorum.SlowMargin
 		if !isLong || time.Since(began) >= min(allowance, j.timerLife()) || !wait.Signal(t.done).Wait(ctx, readInterval) {
@@ -164,7 +164,7 @@ func (j *Judge) effort(t *timer, leader cluster.NodeID) quorum.Effort {
 // insist gives the task of t to its leader again and again, until the leader accepts it or t has stopped.
 func (j *Judge) insist(ctx context.Context, t *timer) {
 	defer close(t.responded)
-	for !isClosed(t.done) && !isClosed(t.stopped) {
+	for !wait.IsClosed(t.done) && !wait.IsClosed(t.stopped) {
 		began := time.Now()
 		err := j.attempt(ctx, t, t.leader.Leader)
 		// Only the text of an error crosses the network.
@@ -196,7 +196,7 @@ func (t *timer) isDone() bool {
 	if t.isObsolete != nil && t.isObsolete() {
 		t.finish("")
 	}
-	return isClosed(t.done)
+	return wait.IsClosed(t.done)
 }
 
 // measure records the delay of t as evidence, until t has to stop. It returns the last delay.
@@ -221,7 +221,7 @@ func (j *Judge) measure(ctx context.Context, t *timer, watch *quorum.Stopwatch) 
 			j.addEvidence(t, delay, func(evidence *quorum.Complaints) { evidence.Waiting(t.charge, delay, read) })
 		case t.charge != cluster.FailsWrite: // no customer has waited for it
 			return delay, false
-		case isClosed(t.responded) || delay.Excess >= quorum.SlowMargin:
+		case wait.IsClosed(t.responded) || delay.Excess >= quorum.SlowMargin:
 			j.addEvidence(t, delay, func(evidence *quorum.Complaints) {
 				evidence.LogEndsAt(member.LastIndex())
 				evidence.Executed(watch.Started, delay, read)
@@ -246,14 +246,5 @@ func (j *Judge) addEvidence(t *timer, delay quorum.Delay, add func(*quorum.Compl
 	add(j.evidenceLocked(t.leader))
 	if delay.Excess >= quorum.SlowMargin {
 		j.wake.Set()
-	}
-}
-
-func isClosed(signal <-chan struct{}) bool {
-	select {
-	case <-signal:
-		return true
-	default:
-		return false
 	}
 }
