@@ -129,6 +129,13 @@ func (d *Deposals) Bars(id cluster.NodeID, voters Voters, now time.Time) bool {
 	return false
 }
 
+// IsRelapse reports whether complaint, which rests on delay, is exempt from the limits of Permits. A barred node can become
+// the leader again, for example if its successor crashes. That it still fails says nothing about the other nodes. But if
+// the follower is slow itself, overload could have the same node deposed again and again.
+func (d *Deposals) IsRelapse(complaint cluster.Complaint, delay Delay, voters Voters, now time.Time) bool {
+	return complaint.Charge != cluster.NoCharge && !delay.IsStrained && d.Bars(complaint.Against.Leader, voters, now)
+}
+
 // isFromStopwatch reports whether charge rests on the followers' timing. Only those elections need to be limited.
 func isFromStopwatch(charge cluster.Charge) bool {
 	return charge != cluster.FailsTransfer && charge != cluster.Resigns

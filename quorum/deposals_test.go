@@ -150,3 +150,32 @@ func TestNodeThatIsDeposedTwiceDisplacesNoOther(t *testing.T) {
 		t.Error("n1 is not barred, although five voters may have two faulty ones")
 	}
 }
+
+func TestOverloadIsNoRelapse(t *testing.T) {
+	var deposals quorum.Deposals
+	deposals.Add(complaintAbout("n1", 2, cluster.DelaysWrites), judgedAt)
+
+	for name, test := range map[string]struct {
+		leader           cluster.NodeID
+		isStrained, want bool
+	}{
+		"the deposed node":    {leader: "n1", want: true},
+		"a strained follower": {leader: "n1", isStrained: true},
+		"another node":        {leader: "n2"},
+	} {
+		complaint := complaintAbout(test.leader, 4, cluster.DelaysWrites)
+		delay := quorum.Delay{Excess: quorum.SlowMargin, IsStrained: test.isStrained}
+		if got := deposals.IsRelapse(complaint, delay, votersNamed("n1", "n2", "n3"), judgedAt); got != test.want {
+			t.Errorf("%s: %t, want %t", name, got, test.want)
+		}
+	}
+}
+
+func TestResignationDoesNotProtectTheNextLeader(t *testing.T) {
+	var deposals quorum.Deposals
+	deposals.Add(complaintAbout("n1", 2, cluster.Resigns), judgedAt)
+
+	if !deposals.Permits(cluster.DelaysWrites, quorum.Delay{Excess: quorum.SlowMargin}, votersNamed("n1", "n2", "n3"), judgedAt) {
+		t.Error("a follower may not complain about the next leader")
+	}
+}

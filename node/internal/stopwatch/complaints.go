@@ -83,11 +83,9 @@ func (j *Judge) complaint(voters quorum.Voters) cluster.Complaint {
 	}
 
 	charge, delay := j.evidenceLocked(leader).Charge(time.Now())
-	// A barred node can become the leader again, for example if its successor crashes. That it still fails says nothing
-	// about the other nodes, so the limits for shared problems don't apply.
-	isRelapse := charge != cluster.NoCharge && j.deposals.Bars(leader.Leader, voters, time.Now())
-	if isRelapse || j.deposals.Permits(charge, delay, voters, time.Now()) {
-		return cluster.Complaint{Against: leader, Charge: charge}
+	complaint := cluster.Complaint{Against: leader, Charge: charge}
+	if j.deposals.IsRelapse(complaint, delay, voters, time.Now()) || j.deposals.Permits(charge, delay, voters, time.Now()) {
+		return complaint
 	}
 	if charge != cluster.NoCharge {
 		j.restrained.Occur(j.config.Logger, slog.LevelWarn, "writes are slow or failing under this leader, too, so the nodes may "+
