@@ -76,13 +76,17 @@ type limits struct {
 	resume  time.Duration // for a write, for the expiry of the hold, and for the restarted front end's first write
 	slow    time.Duration // from the start of the fault until writes are fast again
 	latency time.Duration // a write is slow if it takes this much longer than writes did before the fault
+	read    time.Duration // for a read
 }
 
 // promised returns the limits that DEMS promises for c.
 func (c sweepCase) promised() limits {
 	faulty := time.Duration(c.tolerated())
-	promise := limits{resume: faulty * 3 * time.Second, slow: faulty * 15 * time.Second, latency: 200 * time.Millisecond}
-	if c.fault == tripwire.Slow {
+	promise := limits{resume: faulty * 3 * time.Second, slow: faulty * 15 * time.Second, latency: 200 * time.Millisecond, read: time.Second}
+	switch {
+	case c.role == follower: // no election is needed
+		promise.slow = promise.resume
+	case c.fault == tripwire.Slow:
 		promise.resume = promise.slow
 	}
 	return promise

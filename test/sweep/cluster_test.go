@@ -177,9 +177,11 @@ type status struct {
 	Nodes  []struct {
 		ID, State, Suffrage string
 		Incarnation         int
-		Problems            []struct{ Code string }
+		Problems            []problem
 	}
 }
+
+type problem struct{ Code string }
 
 // mustStatus returns the status of a cluster that has no fault yet, once it has a leader.
 func (c *cluster) mustStatus() (s status) {
@@ -193,7 +195,7 @@ func (c *cluster) mustStatus() (s status) {
 }
 
 // inspect records in o what became of the nodes since before. It returns a failure for each correct node that was
-// convicted or replaced.
+// blamed, convicted or replaced, and for a node that leads although it has proved faulty.
 func (c *cluster) inspect(o *outcome, before status) (failures []string) {
 	o.faulty = c.faulty
 	o.restarts = c.restarts
@@ -207,7 +209,14 @@ func (c *cluster) inspect(o *outcome, before status) (failures []string) {
 
 	var descriptions []string
 	for _, n := range after.Nodes {
+		cannotLead := slices.Contains(n.Problems, problem{Code: "cannot_lead"})
+		if cannotLead && n.ID == after.Leader {
+			failures = append(failures, n.ID+" has won leadership back")
+		}
 		if !slices.Contains(c.faulty, n.ID) {
+			if cannotLead {
+				failures = append(failures, n.ID+" is correct, but has the problem cannot_lead")
+			}
 			if n.Incarnation > 1 {
 				failures = append(failures, fmt.Sprintf("%s is correct, but has incarnation %d", n.ID, n.Incarnation))
 			}

@@ -24,7 +24,7 @@ var fixedCases = []string{
 }
 
 // onBusyMachine shows that sales recover, but not how soon. A write that waits for tripwire.Delay still counts as slow.
-var onBusyMachine = limits{resume: time.Minute, slow: 2 * time.Minute, latency: 400 * time.Millisecond}
+var onBusyMachine = limits{resume: time.Minute, slow: 2 * time.Minute, latency: 400 * time.Millisecond, read: time.Minute}
 
 func TestBrokenLeaderLosesLeadership(t *testing.T) {
 	program, functions := build(t, ".", func(name string) bool {

@@ -423,9 +423,14 @@ func (w *workload) write(r request, result any) bool {
 func (w *workload) read(r request, result any) bool {
 	began := time.Now()
 	ok := w.ask(r, result)
+	took := time.Since(began)
+	if ok && took > w.allowed.read {
+		w.fail("a read took %v", took.Round(time.Millisecond))
+	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.longestRead = max(w.longestRead, time.Since(began))
+	w.longestRead = max(w.longestRead, took)
 	return ok
 }
 
