@@ -167,7 +167,9 @@ func strainBySlowDisks(t *testing.T) {
 		slowing.Go(func() { c.SlowDiskBy(name, interval, func() { time.Sleep(strainTime) }) })
 	}
 	slowing.Wait()
-	c.finish(traffic)
+	if longest := c.finish(traffic); longest < interval {
+		t.Errorf("the longest write took %v, so the disks were not slow", longest)
+	}
 }
 
 // strainByPanickingCommand has an order panic on all nodes every few seconds. Each time, they rebuild a state with
@@ -221,6 +223,9 @@ func strainByFailingLeaders(t *testing.T) {
 	if failed == 0 {
 		t.Errorf("no request failed, so %s was not broken", function)
 	}
+	if !*measureRelease && len(c.deposedTerms()) == 0 {
+		t.Error("no node has logged a deposal")
+	}
 	if later := traffic.Failures() - failed; later > 0 {
 		t.Errorf("%d requests failed after sales had resumed", later)
 	}
@@ -248,6 +253,7 @@ func strainByUpgrade(t *testing.T) {
 		c.WaitHealthy(harness.ReadyDeadline)
 		time.Sleep(strainTime / 4)
 	}
+	c.handovers = 1
 	c.finish(viaOld, viaNew)
 }
 
@@ -280,6 +286,7 @@ type strainedCluster struct {
 	reporter  *harness.Cluster // the front end whose cluster status counts
 	began     time.Time
 	firstTerm uint64
+	handovers uint64 // how many elections the test causes itself
 }
 
 func newStrained(t *testing.T, demsd string) *strainedCluster {
@@ -335,6 +342,9 @@ func (c *strainedCluster) report(failed int, longestWrite time.Duration, remark 
 	c.T.Logf("result: %s: elections %d, deposals %d, failed requests %d, longest write %v (%s)",
 		filepath.Base(c.T.Name()), elections, len(deposed), failed, longestWrite.Round(time.Millisecond), remark)
 
+	if elections > c.handovers+1 {
+		c.T.Errorf("%d elections, want at most one besides %d handovers", elections, c.handovers)
+	}
 	if len(deposed) > 1 {
 		c.T.Errorf("the leaders of the terms %v were deposed, want at most one", deposed)
 	}
