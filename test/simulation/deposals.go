@@ -232,11 +232,15 @@ func (t *leaderTrial) run(ctx context.Context) error {
 				hasRestarted := !leaders.leadsBadly(t.leader) // that has ended its wrong results, too
 				return status.Condition != cluster.Correct || status.Incarnation > t.incarnation || hasRestarted
 			}))
-	case registrations: // the first write waits for the registration
+	case registrations:
+		err = t.sellUntil(ctx, "the front end has registered", t.limit, func() bool { return t.sent > 0 })
 	default:
 		err = t.sellUntil(ctx, "the fault strikes", slowLeaderTime, t.hasStruck)
 		if err == nil && t.manner == delays {
 			err = t.sellUntil(ctx, "another node leads", slowLeaderTime, func() bool { return leaders.lastProposer() != t.leader })
+		}
+		if err == nil && t.manner == delays && t.isContagious {
+			err = t.sellUntil(ctx, "a correct node leads", slowLeaderTime, func() bool { return !leaders.leadsBadly(leaders.lastProposer()) })
 		}
 	}
 	if err != nil {
@@ -283,7 +287,7 @@ func (t *leaderTrial) send(ctx context.Context, command dems.Command) error {
 	command.Key = fmt.Sprint("trial-", t.sent)
 	began, floor := time.Now(), t.client.simulation.history.acknowledged()
 	err := t.client.ask(ctx, &command, floor)
-	for err != nil && t.limit > resumeTime && wait.For(ctx, pollInterval) {
+	for err != nil && t.casualty != nobody && wait.For(ctx, pollInterval) {
 		err = t.client.ask(ctx, &command, floor)
 	}
 	if err != nil {
@@ -337,7 +341,9 @@ func (s *simulation) slanderLeader(ctx context.Context, random *rand.Rand, hasCo
 	}
 
 	for _, name := range lieNames() {
-		s.hostile.tell(ctx, name, random)
+		if isTold := s.hostile.tell(ctx, name, random); !isTold {
+			return fmt.Errorf("a front end could not ask the nodes to time %s", name)
+		}
 	}
 	if err := s.checkSteady(ctx); err != nil { // it takes longer than quorum.FailureMargin
 		return fmt.Errorf("a correct leader is slandered: %w", err)

@@ -102,17 +102,17 @@ func (h *hostile) batchesOfHigherLevel(*rand.Rand) [][]byte {
 }
 
 // tell tells the lie name to all running nodes at once. It also claims to have a complaint itself, and demands another
-// leader without a token.
-func (h *hostile) tell(ctx context.Context, name string, random *rand.Rand) {
+// leader without a token. It reports false if the cluster is in no state for that.
+func (h *hostile) tell(ctx context.Context, name string, random *rand.Rand) bool {
 	ctx, cancel := context.WithTimeout(ctx, attackTimeout)
 	defer cancel()
 	known := h.statusOf(ctx, pick(random, h.IDs()))
 	if known.Leader == "" || len(h.lying) > 0 { // a liar refuses nothing
-		return
+		return false
 	}
 	h.findNodes()
 	if h.batches == 0 && h.register(ctx, &known, "evil") != nil {
-		return
+		return false
 	}
 
 	against := cluster.Suspicion{Leader: known.Leader, Term: known.Term}
@@ -145,6 +145,7 @@ func (h *hostile) tell(ctx context.Context, name string, random *rand.Rand) {
 	case isValid && executed.Load() > 0:
 		h.logger.Info("the nodes time "+name, "calls", executed.Load())
 	}
+	return true
 }
 
 // denounce asks judge, the node id, to complain about the leader in against.
