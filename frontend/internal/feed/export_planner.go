@@ -41,10 +41,10 @@ type exportPlanner struct {
 	follower *Follower
 	cluster  cluster.ID
 	city     dems.City
-	deadline time.Time // only one attempt begins later
+	deadline time.Time // from the third attempt on, only one begins later
 
 	attempts  int       // how many have begun
-	isLast    bool      // the current one began after the deadline
+	isLast    bool      // none follows the current one
 	lastIndex uint64    // the newest known index at the previous attempt
 	lastTime  time.Time // when that was known
 }
@@ -55,7 +55,8 @@ func (p *exportPlanner) next() hedge.Attempt[*exportRun] {
 		return nil
 	}
 	p.attempts++
-	p.isLast = time.Now().After(p.deadline)
+	// The last attempt has the same plan as the first. So one in between tries a future MinIndex, however long the first took.
+	p.isLast = p.attempts > 2 && time.Now().After(p.deadline)
 
 	return func(ctx context.Context, stall func(time.Duration)) (run *exportRun, err error) {
 		err = crash.Catch(p.follower.logger, "an export", func() (err error) {

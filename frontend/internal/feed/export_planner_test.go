@@ -16,3 +16,12 @@ func TestExportGetsOneAttemptAfterItsDeadline(t *testing.T) {
 		t.Error("there is another attempt after the last")
 	}
 }
+
+// The first and the last attempt have the same plan, which can keep failing during a sale.
+func TestSlowFirstAttemptIsNotFollowedByTheLast(t *testing.T) {
+	planner := exportPlanner{attempts: 1, deadline: time.Now().Add(-time.Second)}
+
+	if planner.next() == nil || planner.isLast {
+		t.Error("no attempt can wait for a future index")
+	}
+}
