@@ -20,6 +20,10 @@ const (
 	maxPatience = 2 * time.Second
 )
 
+// The usual time is that of the node that is asked first, so it can't show that another node would be faster. One fetch
+// in raceEvery therefore asks the second node without waiting for the usual time.
+const raceEvery = 8
+
 var (
 	errNoNode   = errors.New("no node has it")
 	errStopping = errors.New("the front end is shutting down")
@@ -38,6 +42,8 @@ type Sources struct {
 
 	last     atomic.Pointer[members.Node] // the node that served the last successful fetch
 	took     atomic.Int64                 // how long that node took, as a time.Duration
+	usual    atomic.Int64                 // the shorter of the last two values of took, so that one slow fetch doesn't count
+	fetches  atomic.Uint64                // how many have begun
 	requests sync.WaitGroup
 }
 
@@ -59,10 +65,12 @@ func (s *Sources) Order(nodes []*members.Node) []*members.Node {
 // Wait waits for the requests that have outlived their calls of Fetch. No call may be running.
 func (s *Sources) Wait() { s.requests.Wait() }
 
-// patience returns how long a fetch waits before it also asks next.
-func (s *Sources) patience(next *members.Node) time.Duration {
-	roundTrip, _ := next.Replica.RoundTrip() // 0 if unknown
-	usual := max(time.Duration(s.took.Load()), roundTrip)
+// patience returns how long a fetch waits before it also asks next. For isRace, see raceEvery.
+func (s *Sources) patience(next *members.Node, isRace bool) time.Duration {
+	usual, _ := next.Replica.RoundTrip() // 0 if unknown
+	if !isRace {
+		usual = max(usual, time.Duration(s.usual.Load()))
+	}
 	return min(minPatience+2*usual, maxPatience)
 }
 
@@ -98,13 +106,14 @@ func Fetch[T any](
 		}
 	}()
 
+	isRace := s.fetches.Add(1)%raceEvery == 0
 	for failed := 0; failed < len(nodes); {
 		if turn := len(asked); turn < len(nodes) {
 			asked = append(asked, ask(ctx, s, nodes[turn], turn, question, responses))
 		}
 		var impatient <-chan time.Time // nil once all nodes have been asked
 		if len(asked) < len(nodes) {
-			impatient = time.After(s.patience(nodes[len(asked)]))
+			impatient = time.After(s.patience(nodes[len(asked)], isRace && len(asked) == 1))
 		}
 
 		select {
@@ -113,7 +122,8 @@ func Fetch[T any](
 			if got.Err == nil {
 				winner = got.turn
 				s.last.Store(nodes[winner])
-				s.took.Store(int64(got.took))
+				previous := s.took.Swap(int64(got.took))
+				s.usual.Store(min(previous, int64(got.took)))
 				return got.Value, nil
 			}
 			failed++

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -112,5 +113,60 @@ func TestFetch(t *testing.T) {
 				t.Errorf("%s: got %v after %v, finished %v; want %+v", name, err, took, finished, test)
 			}
 		})
+	}
+}
+
+func TestRepeatedFetches(t *testing.T) {
+	const fetches = 80
+	for name, test := range map[string]struct {
+		first, others func(fetch int) time.Duration // how long the nodes take for the fetch with that number
+		within        time.Duration
+		maxRequests   int
+	}{
+		"a slow node wins once":        {first: always(900 * ms), others: stalledFor(1), within: 1100 * ms, maxRequests: 83},
+		"a slow node wins three times": {first: always(900 * ms), others: stalledFor(3), within: 7 * time.Second, maxRequests: 85},
+		"a node slows down gradually": {
+			first: func(fetch int) time.Duration { return time.Duration(fetch) * 10 * ms }, others: always(ms),
+			within: 400 * ms, maxRequests: 81,
+		},
+		"all nodes are equally slow": {first: always(500 * ms), others: always(500 * ms), within: fetches * 500 * ms, maxRequests: 94},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			workers := work.NewGroup()
+			workers.Open()
+			defer workers.Stop()
+			sources := &Sources{Workers: workers, Judge: judge.New(nil, workers, nil, nil)}
+
+			var anyReplica struct{ cluster.Replica }
+			nodes := []*members.Node{members.NewNode("a", anyReplica), members.NewNode("b", anyReplica), members.NewNode("c", anyReplica)}
+			var requests atomic.Int64
+			began := time.Now()
+			for fetch := range fetches {
+				_, _ = Fetch(t.Context(), sources, sources.Order(nodes), func(ctx context.Context, n *members.Node) (bool, error) {
+					requests.Add(1)
+					if n == nodes[0] {
+						return wait.For(ctx, test.first(fetch)), nil
+					}
+					return wait.For(ctx, test.others(fetch)), nil
+				})
+			}
+			if took := time.Since(began); took > test.within || int(requests.Load()) > test.maxRequests {
+				t.Errorf("%s: got %d requests in %v, want at most %d in %v", name, requests.Load(), took, test.maxRequests, test.within)
+			}
+		})
+	}
+}
+
+func always(took time.Duration) func(int) time.Duration {
+	return func(int) time.Duration { return took }
+}
+
+// stalledFor describes a fast node that doesn't respond to the first fetches.
+func stalledFor(fetches int) func(int) time.Duration {
+	return func(fetch int) time.Duration {
+		if fetch < fetches {
+			return never
+		}
+		return ms
 	}
 }
