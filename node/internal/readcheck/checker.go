@@ -2,6 +2,7 @@ package readcheck
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -155,7 +156,8 @@ func (c *Checker) checkRead(ctx context.Context, who cluster.Incarnation, read r
 		wait.For(ctx, restFactor*r.took)
 
 		switch {
-		case r.own == nil && r.suspect == nil: // the read is no longer possible, for example because the history was trimmed
+		case r.own == nil && r.suspect == nil && !c.isTemporary(r.ownErr):
+			// The read is no longer possible, for example because the history was trimmed.
 			return quorum.CheckCleared, r
 		case r.own == nil || r.suspect == nil: // silence proves nothing
 			return quorum.CheckInconclusive, r
@@ -176,9 +178,16 @@ func (c *Checker) checkRead(ctx context.Context, who cluster.Incarnation, read r
 	return quorum.CheckInconclusive, round{}
 }
 
+// isTemporary reports whether err, the error of this node's own sample, is due to the node's condition and not to the read.
+func (c *Checker) isTemporary(err error) bool {
+	isCutShort := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	return isCutShort || errors.Is(err, cluster.ErrBusy) || c.MayAnswer() != nil
+}
+
 // round is the result of asking all voters for one sample.
 type round struct {
 	own, suspect *cluster.Sample  // nil if missing
+	ownErr       error            // why own is missing
 	all          []cluster.Sample // those that have arrived
 	outcome      quorum.CheckOutcome
 	took         time.Duration // for this node's sample
@@ -198,7 +207,11 @@ func (c *Checker) sampleAll(
 		if delay := late.delayOf(voter.Node); delay > 0 && !wait.For(ctx, delay) {
 			return nil
 		}
-		return c.sample(ctx, voter, request)
+		sample, err := c.sample(ctx, voter, request)
+		if voter.Node == c.Self {
+			r.ownErr = err // ask.All waits for this goroutine
+		}
+		return sample
 	}
 
 	for voter, sample := range ask.All(ctx, voters, sampleOf) {
@@ -229,11 +242,11 @@ func (c *Checker) sampleAll(
 	return r
 }
 
-// sample returns the sample of voter, or nil if it provides none.
-func (c *Checker) sample(ctx context.Context, voter cluster.Incarnation, request replica.SampleRequest) *cluster.Sample {
+// sample returns the sample of voter, or nil if it provides none. The error is that of the request.
+func (c *Checker) sample(ctx context.Context, voter cluster.Incarnation, request replica.SampleRequest) (*cluster.Sample, error) {
 	node := c.Voter(voter.Node)
 	if node == nil {
-		return nil
+		return nil, nil
 	}
 
 	var sample cluster.Sample
@@ -243,9 +256,9 @@ func (c *Checker) sample(ctx context.Context, voter cluster.Incarnation, request
 	})
 	switch {
 	case replica.Lacks(err): // it runs an older version, which matches no program
-		return &cluster.Sample{Voter: voter}
+		return &cluster.Sample{Voter: voter}, nil
 	case err != nil || sample.Voter != voter:
-		return nil
+		return nil, err
 	}
-	return &sample
+	return &sample, nil
 }

@@ -26,10 +26,11 @@ var suspect = cluster.Incarnation{Node: "n3", Number: 1}
 type fakeCluster struct {
 	checker *Checker
 
-	wrongEvery atomic.Int64 // the suspect gets every nth sample wrong; 0 means none
-	isDown     atomic.Bool  // the suspect doesn't respond
-	samples    atomic.Int64 // that the suspect was asked for
-	isFound    atomic.Bool  // the manager has a finding against the suspect
+	wrongEvery atomic.Int64          // the suspect gets every nth sample wrong; 0 means none
+	isDown     atomic.Bool           // the suspect doesn't respond
+	ownError   atomic.Pointer[error] // if set, the checker's own samples fail with it
+	samples    atomic.Int64          // that the suspect was asked for
+	isFound    atomic.Bool           // the manager has a finding against the suspect
 }
 
 func withCluster(t *testing.T, test func(t *testing.T, c *fakeCluster)) {
@@ -75,6 +76,9 @@ type fakeVoter struct {
 func (v fakeVoter) Sample(ctx context.Context, _ replica.SampleRequest) (cluster.Sample, error) {
 	wait.For(ctx, sampleTime)
 	sample := cluster.Sample{Voter: cluster.Incarnation{Node: v.id, Number: 1}, Program: cluster.Program{Go: "go"}, Index: appliedIndex}
+	if err := v.ownError.Load(); err != nil && v.id == v.checker.Self {
+		return cluster.Sample{}, *err
+	}
 	if v.id != suspect.Node {
 		return sample, nil
 	}
@@ -136,4 +140,27 @@ func TestFloodOfFalseHintsTakesAFifthOfTheTime(t *testing.T) {
 		}
 		c.expectFinding(t, false)
 	})
+}
+
+func TestFindingIsDroppedOnlyIfItsReadHasBecomeImpossible(t *testing.T) {
+	for name, test := range map[string]struct {
+		ownError error
+		isKept   bool
+	}{
+		"the checker is busy":   {ownError: cluster.NewReplicaError(cluster.NotReady, cluster.ErrBusy), isKept: true},
+		"the checker times out": {ownError: cluster.NewReplicaError(cluster.NotReady, context.DeadlineExceeded), isKept: true},
+		"the log was compacted": {ownError: errNoResult},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *fakeCluster) {
+				c.wrongEvery.Store(1)
+				c.sendHints(suspect, hintsForCheck)
+				c.expectFinding(t, true)
+
+				c.isDown.Store(true)
+				c.ownError.Store(&test.ownError)
+				c.expectFinding(t, test.isKept)
+			})
+		})
+	}
 }
