@@ -92,9 +92,9 @@ func (c *Checker) Run(ctx context.Context) {
 			continue
 		}
 
-		open := c.check(ctx, who, reads)
+		open, isReproduced := c.check(ctx, who, reads)
 		c.mu.Lock()
-		c.suspects[who].checkAgain(open, time.Now())
+		c.suspects[who].finish(open, isReproduced, time.Now())
 		c.mu.Unlock()
 	}
 }
@@ -124,7 +124,7 @@ func (c *Checker) takeDue() (who cluster.Incarnation, reads []replica.Read) {
 
 // check tries to reproduce a fault of who with reads, and tells the manager. It returns the reads to check again later.
 // That includes one that shows the fault, so that a node that can't be replaced is cleared once it is right again.
-func (c *Checker) check(ctx context.Context, who cluster.Incarnation, reads []replica.Read) (open []replica.Read) {
+func (c *Checker) check(ctx context.Context, who cluster.Incarnation, reads []replica.Read) (open []replica.Read, isReproduced bool) {
 	for _, read := range reads {
 		began := c.State.Applied()
 		switch outcome, last := c.checkRead(ctx, who, read); outcome {
@@ -133,7 +133,7 @@ func (c *Checker) check(ctx context.Context, who cluster.Incarnation, reads []re
 				Node: who.Node, Incarnation: who.Number, Index: max(began, last.own.Index), WrongRead: true,
 				Expected: last.own.Digest, Answered: last.suspect.Digest,
 			})
-			return []replica.Read{read}
+			return []replica.Read{read}, true
 		case quorum.CheckInconclusive:
 			open = append(open, read)
 		}
@@ -143,7 +143,7 @@ func (c *Checker) check(ctx context.Context, who cluster.Incarnation, reads []re
 		c.passed.Of(who).Occur(c.Logger, slog.LevelInfo, "a check has not confirmed that a node's reads are wrong", "of", who)
 		c.Manager.ClearWrongRead(who)
 	}
-	return open
+	return open, false
 }
 
 // checkRead repeats read until who has got it wrong quorum.WrongReads times, or right that many times in a row. It also

@@ -25,6 +25,7 @@ var suspect = cluster.Incarnation{Node: "n3", Number: 1}
 // fakeCluster has three voters, of which n1 checks n3.
 type fakeCluster struct {
 	checker *Checker
+	kind    replica.ReadKind // of the reads in hints
 
 	wrongEvery atomic.Int64          // the suspect gets every nth sample wrong; 0 means none
 	isDown     atomic.Bool           // the suspect doesn't respond
@@ -35,7 +36,7 @@ type fakeCluster struct {
 
 func withCluster(t *testing.T, test func(t *testing.T, c *fakeCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := new(fakeCluster)
+		c := &fakeCluster{kind: replica.QueryRead}
 		c.checker = &Checker{
 			Self: "n1", Logger: slog.New(slog.DiscardHandler), State: c, Manager: c, MayAnswer: func() error { return nil },
 			Voter: func(id cluster.NodeID) Voter { return fakeVoter{c, id} },
@@ -55,7 +56,7 @@ func (c *fakeCluster) Voters() quorum.Voters {
 
 func (c *fakeCluster) sendHints(about cluster.Incarnation, count int) {
 	for range count {
-		_ = c.checker.Hint(context.Background(), replica.Hint{Suspect: about, Read: replica.Read{Kind: replica.ExportRead}})
+		_ = c.checker.Hint(context.Background(), replica.Hint{Suspect: about, Read: replica.Read{Kind: c.kind}})
 	}
 }
 
@@ -163,4 +164,28 @@ func TestFindingIsDroppedOnlyIfItsReadHasBecomeImpossible(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestInconclusiveExportIsGivenUpUnlessItWasWrong(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.kind = replica.ExportRead
+		c.isDown.Store(true)
+		c.sendHints(suspect, hintsForCheck)
+		time.Sleep(time.Hour)
+		if got := c.samples.Load(); got != 3 {
+			t.Errorf("got %d exports in an hour, want 3", got)
+		}
+
+		c.isDown.Store(false)
+		c.wrongEvery.Store(1)
+		c.sendHints(suspect, hintsForCheck)
+		c.expectFinding(t, true)
+
+		c.isDown.Store(true)
+		time.Sleep(time.Hour)
+		c.expectFinding(t, true)
+		c.wrongEvery.Store(0)
+		c.isDown.Store(false)
+		c.expectFinding(t, false)
+	})
 }

@@ -16,6 +16,9 @@ const (
 	// because a suspect may stay for days while another node is down.
 	firstRepeat = 2 * time.Second
 	lastRepeat  = 5 * time.Minute
+	// maxExportChecks is how many checks in a row may be inconclusive about an export. Each makes every node encode the
+	// whole state, so any more need new hints.
+	maxExportChecks = 3
 )
 
 // hints holds what front ends have claimed about one suspect since its last check began. Correct results don't clear
@@ -26,6 +29,9 @@ type hints struct {
 	open   []replica.Read // at most one, which the last check did not clear; hints never displace it
 	due    time.Time      // when the next check is due; zero if none is
 	repeat time.Duration  // the pause before the last repetition of a check
+
+	hasFinding   bool // a check has reproduced a fault, and none has cleared the suspect since
+	exportChecks int  // see maxExportChecks
 }
 
 // add counts a hint about read.
@@ -40,8 +46,24 @@ func (h *hints) add(read replica.Read, now time.Time) {
 // take returns the reads for a check that begins now.
 func (h *hints) take() []replica.Read {
 	reads := h.reads
-	*h = hints{repeat: h.repeat}
+	*h = hints{repeat: h.repeat, hasFinding: h.hasFinding, exportChecks: h.exportChecks}
 	return reads
+}
+
+// finish records the results of Checker.check.
+func (h *hints) finish(open []replica.Read, isReproduced bool, now time.Time) {
+	h.hasFinding = isReproduced || h.hasFinding && len(open) > 0
+
+	isExport := func(read replica.Read) bool { return read.Kind == replica.ExportRead }
+	h.exportChecks++
+	switch {
+	case h.hasFinding || !slices.ContainsFunc(open, isExport): // only another check can withdraw a finding
+		h.exportChecks = 0
+	case h.exportChecks == maxExportChecks:
+		h.exportChecks = 0
+		open = slices.DeleteFunc(open, isExport)
+	}
+	h.checkAgain(open, now)
 }
 
 // checkAgain schedules another check of reads. If there are none, the next check needs new hints.
