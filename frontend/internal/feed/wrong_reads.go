@@ -14,7 +14,6 @@ import (
 type Judge interface {
 	WrongRead(voter cluster.Incarnation, read replica.Read, evidence quorum.Evidence)
 	MissedRead(voter cluster.Incarnation, read replica.Read)
-	Hint(suspect cluster.Incarnation, read replica.Read)
 	Linger(read context.Context, n *members.Node) (request context.Context, cancel func())
 }
 
@@ -58,7 +57,7 @@ func (r *exportRun) judge(got *voterSummary, right *cluster.ExportSummary) {
 		r.follower.judge.WrongRead(got.voter, read, otherThan("export"))
 	case got.Position != right.Position:
 		// The node has probably exported another state, but its position may be wrong, too. Only a check can tell.
-		r.follower.judge.Hint(got.voter, read)
+		r.follower.judge.MissedRead(got.voter, read)
 	case !slices.Equal(got.Parts, right.Parts):
 		r.follower.judge.WrongRead(got.voter, read, otherThan("export"))
 	case hasWrongPart: // it has announced the right digests, but delivered other lines
