@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems/cluster"
@@ -17,7 +18,7 @@ import (
 )
 
 const (
-	// checkPause is the time between two checks.
+	// checkPause is the time between the starts of two checks.
 	checkPause = 250 * time.Millisecond
 	// After each round of samples, a check rests for restFactor times as long as this node's sample took. So hints,
 	// true or false, can't keep the nodes busy.
@@ -30,8 +31,10 @@ const (
 	maxMisses = 8
 	// sampleTimeout limits a round. It allows for the export of a very large state.
 	sampleTimeout = 2 * time.Minute
-	// Once this node has its sample, the others get as long again, plus peerPatience. It exceeds the time for which a
-	// front end waits for a node, so that a node whose results still count can also be checked.
+	// Once this node has its sample, the suspect gets as long again, plus suspectPatience.
+	suspectPatience = maxLateness + time.Second
+	// Once the suspect has responded too, the other voters get as long as this node took, plus peerPatience. It is shorter,
+	// because one of them may be down, which would delay every inconclusive round.
 	peerPatience = 3 * time.Second
 )
 
@@ -40,7 +43,7 @@ type Voter interface {
 	Sample(ctx context.Context, request replica.SampleRequest) (cluster.Sample, error)
 }
 
-// Checker checks the nodes about which front ends have sent hints, one at a time. Its methods are safe for concurrent use.
+// Checker checks the nodes about which front ends have sent hints. Its methods are safe for concurrent use.
 type Checker struct {
 	Self   cluster.NodeID
 	Logger *slog.Logger
@@ -55,7 +58,8 @@ type Checker struct {
 		ClearWrongRead(who cluster.Incarnation)
 	}
 
-	passed condition.Set[cluster.Incarnation] // limits the log lines about passed checks
+	passed  condition.Set[cluster.Incarnation] // limits the log lines about passed checks
+	running atomic.Int64                       // how many checks are running
 
 	mu       sync.Mutex
 	suspects map[cluster.Incarnation]*hints
@@ -81,8 +85,12 @@ func (c *Checker) Hint(_ context.Context, hint replica.Hint) error {
 	return nil
 }
 
-// Run performs the checks that are due, until ctx ends.
+// Run performs the checks that are due, until ctx ends. Each suspect has one check at a time. Those of different suspects
+// run concurrently, because a slow or silent one can draw its check out for minutes.
 func (c *Checker) Run(ctx context.Context) {
+	var checks sync.WaitGroup
+	defer checks.Wait()
+
 	for wait.For(ctx, checkPause) {
 		if c.MayAnswer() != nil {
 			continue
@@ -92,11 +100,23 @@ func (c *Checker) Run(ctx context.Context) {
 			continue
 		}
 
-		open, isReproduced := c.check(ctx, who, reads)
-		c.mu.Lock()
-		c.suspects[who].finish(open, isReproduced, time.Now())
-		c.mu.Unlock()
+		checks.Go(func() {
+			c.running.Add(1)
+			defer c.running.Add(-1)
+			open, isReproduced := c.check(ctx, who, reads)
+
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.suspects[who].finish(open, isReproduced, time.Now())
+		})
 	}
+}
+
+// restAfter returns the pause after a sample that took the time took. Concurrent checks rest longer, so that together
+// they cause no more work than one.
+func (c *Checker) restAfter(took time.Duration) time.Duration {
+	checks := time.Duration(max(c.running.Load(), 1))
+	return checks*(1+restFactor)*took - took
 }
 
 // takeDue returns the suspect whose check has been due the longest, with its reads. It returns no reads if none is due.
@@ -108,6 +128,7 @@ func (c *Checker) takeDue() (who cluster.Incarnation, reads []replica.Read) {
 	var first *hints
 	for suspect, h := range c.suspects {
 		switch {
+		case h.isRunning:
 		case !voters.Counts(suspect.Node, suspect.Number):
 			delete(c.suspects, suspect)
 		case h.due.IsZero() || h.due.After(time.Now()):
@@ -153,7 +174,7 @@ func (c *Checker) checkRead(ctx context.Context, who cluster.Incarnation, read r
 	period, late := firstPeriod, lateness{}
 	for misses := 0; misses < maxMisses; {
 		r := c.sampleAll(ctx, who, replica.SampleRequest{Read: read, MinIndex: c.State.Applied(), Period: period}, late)
-		wait.For(ctx, restFactor*r.took)
+		wait.For(ctx, c.restAfter(r.took))
 
 		switch {
 		case r.own == nil && r.suspect == nil && !c.isTemporary(r.ownErr):
@@ -214,14 +235,20 @@ func (c *Checker) sampleAll(
 		return sample
 	}
 
+	awaited := 2 // this node and the suspect
 	for voter, sample := range ask.All(ctx, voters, sampleOf) {
 		switch {
 		case voter.Node == c.Self:
 			r.own = sample
 			r.took = time.Since(began) - late.delayOf(c.Self)
-			defer time.AfterFunc(r.took+peerPatience, cancel).Stop()
+			defer time.AfterFunc(r.took+suspectPatience, cancel).Stop()
+			awaited--
 		case voter == who:
 			r.suspect = sample
+			awaited--
+		}
+		if awaited == 0 {
+			defer time.AfterFunc(r.took+peerPatience, cancel).Stop()
 		}
 		if sample != nil {
 			r.all = append(r.all, *sample)

@@ -134,9 +134,10 @@ func TestFloodOfFalseHintsTakesAFifthOfTheTime(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
 		const flood = time.Minute
 		for began := time.Now(); time.Since(began) < flood; time.Sleep(10 * time.Millisecond) {
+			c.sendHints(cluster.Incarnation{Node: "n2", Number: 1}, hintsForCheck)
 			c.sendHints(suspect, hintsForCheck)
 		}
-		if busy := time.Duration(c.samples.Load()) * sampleTime; busy == 0 || busy > flood/5 {
+		if busy := time.Duration(c.samples.Load()) * sampleTime; busy == 0 || busy > flood/5+2*sampleTime { // the last rests are incomplete
 			t.Errorf("the suspect has computed samples for %v of %v", busy, flood)
 		}
 		c.expectFinding(t, false)
@@ -187,5 +188,60 @@ func TestInconclusiveExportIsGivenUpUnlessItWasWrong(t *testing.T) {
 		c.wrongEvery.Store(0)
 		c.isDown.Store(false)
 		c.expectFinding(t, false)
+	})
+}
+
+// hangingVoter never responds to a request for one kind of read.
+type hangingVoter struct {
+	Voter
+	hangsOn replica.ReadKind
+}
+
+func (v hangingVoter) Sample(ctx context.Context, request replica.SampleRequest) (cluster.Sample, error) {
+	if request.Read.Kind == v.hangsOn {
+		<-ctx.Done()
+		return cluster.Sample{}, ctx.Err()
+	}
+	return v.Voter.Sample(ctx, request)
+}
+
+// hang makes node hang on one kind of read. It must be called before the first hint.
+func (c *fakeCluster) hang(node cluster.NodeID, kind replica.ReadKind) {
+	c.checker.Voter = func(id cluster.NodeID) Voter {
+		if id == node {
+			return hangingVoter{fakeVoter{c, id}, kind}
+		}
+		return fakeVoter{c, id}
+	}
+}
+
+func TestSilentSuspectDoesNotDelayTheCheckOfAnother(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.hang("n2", replica.SegmentRead)
+		for number := range uint64(maxReads) {
+			read := replica.Read{Kind: replica.SegmentRead, Segment: cluster.Segment{Number: number}}
+			_ = c.checker.Hint(t.Context(), replica.Hint{Suspect: cluster.Incarnation{Node: "n2", Number: 1}, Read: read})
+		}
+		time.Sleep(time.Second)
+
+		c.wrongEvery.Store(1)
+		c.sendHints(suspect, hintsForCheck)
+		time.Sleep(4 * time.Second)
+		if !c.isFound.Load() {
+			t.Error("there is no finding after 4s")
+		}
+	})
+}
+
+func TestSilentThirdVoterGetsLessTimeThanTheSuspect(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.hang("n2", c.kind)
+		c.wrongEvery.Store(1)
+
+		began := time.Now()
+		r := c.checker.sampleAll(t.Context(), suspect, replica.SampleRequest{Read: replica.Read{Kind: c.kind}}, nil)
+		if took, want := time.Since(began), 2*sampleTime+peerPatience; took != want || r.outcome != quorum.CheckInconclusive {
+			t.Errorf("got the outcome %d after %v, want an inconclusive one after %v", r.outcome, took, want)
+		}
 	})
 }

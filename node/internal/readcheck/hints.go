@@ -30,6 +30,7 @@ type hints struct {
 	due    time.Time      // when the next check is due; zero if none is
 	repeat time.Duration  // the pause before the last repetition of a check
 
+	isRunning    bool // a check is between take and finish
 	hasFinding   bool // a check has reproduced a fault, and none has cleared the suspect since
 	exportChecks int  // see maxExportChecks
 }
@@ -46,12 +47,13 @@ func (h *hints) add(read replica.Read, now time.Time) {
 // take returns the reads for a check that begins now.
 func (h *hints) take() []replica.Read {
 	reads := h.reads
-	*h = hints{repeat: h.repeat, hasFinding: h.hasFinding, exportChecks: h.exportChecks}
+	*h = hints{isRunning: true, repeat: h.repeat, hasFinding: h.hasFinding, exportChecks: h.exportChecks}
 	return reads
 }
 
 // finish records the results of Checker.check.
 func (h *hints) finish(open []replica.Read, isReproduced bool, now time.Time) {
+	h.isRunning = false
 	h.hasFinding = isReproduced || h.hasFinding && len(open) > 0
 
 	isExport := func(read replica.Read) bool { return read.Kind == replica.ExportRead }

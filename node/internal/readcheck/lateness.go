@@ -7,7 +7,8 @@ import (
 )
 
 // maxLateness limits the lateness of a voter in either direction, because its sample may have a false index.
-const maxLateness = 2500 * time.Millisecond
+// It is the default deadline of a request, so no client would get a later result.
+const maxLateness = 10 * time.Second
 
 // lateness has, for each voter, how much later than this node it chooses the state for a sample. It is negative for a
 // voter that is earlier.

@@ -51,6 +51,8 @@ func TestSlowVoterIsComparedDuringASale(t *testing.T) {
 		"the suspect begins 300 ms late": {slow: suspect.Node, before: 300 * ms},
 		"the suspect begins 1.9 s late":  {slow: suspect.Node, before: 1900 * ms},
 		"the suspect responds late":      {slow: suspect.Node, after: 1900 * ms},
+		"the suspect begins 9.5 s late":  {slow: suspect.Node, before: 9500 * ms},
+		"the suspect responds very late": {slow: suspect.Node, after: 9500 * ms},
 		"the suspect does both":          {slow: suspect.Node, before: 500 * ms, after: 500 * ms},
 		"the third voter begins late":    {slow: "n2", before: 900 * ms},
 		"the checker begins late":        {slow: "n1", before: 900 * ms},
