@@ -14,7 +14,7 @@ import (
 type lateReader struct {
 	*gate.Gate
 	delay   time.Duration
-	isWrong bool // it also returns wrong results for getEvent and for exports
+	isWrong bool // it also returns wrong results for getEvent, the history and exports
 }
 
 // LateReader returns a handler for the node's endpoint, which delays its reads.
@@ -29,6 +29,15 @@ func (r *lateReader) Query(ctx context.Context, batch cluster.QueryBatch) (clust
 		if r.isWrong && batch.Queries[i].Command.Op != 0 && len(answer.Result) > 0 {
 			answer.Result[len(answer.Result)-1]++
 		}
+	}
+	return reply, err
+}
+
+func (r *lateReader) HistorySince(ctx context.Context, request cluster.HistoryRequest) (cluster.HistoryReply, error) {
+	wait.For(ctx, r.delay)
+	reply, err := r.Gate.HistorySince(ctx, request)
+	if r.isWrong {
+		reply.Tail = append([]byte{0}, reply.Tail...)
 	}
 	return reply, err
 }

@@ -93,6 +93,7 @@ type voterSummary struct {
 	voter       cluster.Incarnation
 	hasPanicked bool // the export has hit a bug on the voter, so there is no summary
 	hasMissed   bool // the voter had already passed the export's index, so there is no summary
+	hasTimedOut bool // the voter is running, but has not sent its summary in time
 }
 
 // confirm requests the export from all voters, and returns as soon as a majority agrees. The voters then keep their
@@ -135,7 +136,7 @@ func (r *exportRun) awaitMajority(stall func(time.Duration)) error {
 		got := <-r.answers
 		r.arrived = append(r.arrived, got)
 		switch {
-		case got == nil || got.hasPanicked:
+		case got == nil || got.hasPanicked || got.hasTimedOut:
 		case got.hasMissed:
 			missed++
 		default:
@@ -170,6 +171,7 @@ func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers cha
 	var once sync.Once
 	defer once.Do(func() { answers <- nil })
 
+	sent := time.Now()
 	request, cancel := r.follower.judge.Linger(ctx, n)
 	defer cancel()
 	slow := time.AfterFunc(exportStepTimeout, cancel)
@@ -205,6 +207,8 @@ func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers cha
 		once.Do(func() { answers <- &voterSummary{voter: n.Incarnation(), hasPanicked: true} })
 	case strings.HasSuffix(err.Error(), indexPassed):
 		once.Do(func() { answers <- &voterSummary{voter: n.Incarnation(), hasMissed: true} })
+	case judge.HasTimedOut(n, sent):
+		once.Do(func() { answers <- &voterSummary{voter: n.Incarnation(), hasTimedOut: true} })
 	}
 	r.follower.logger.Debug("a node's export has ended", "node", n.Name(), "error", err)
 }

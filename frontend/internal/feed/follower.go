@@ -15,6 +15,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
 	"dems/internal/feature"
+	"dems/internal/peer/replica"
 	"dems/internal/program/crash"
 	"dems/internal/wait"
 	"dems/quorum"
@@ -280,9 +281,15 @@ func (f *Follower) askVoters(
 	ctx context.Context, view *members.View, request cluster.HistoryRequest,
 ) <-chan *cluster.HistoryReply {
 	ask := func(_ context.Context, n *members.Node) (cluster.HistoryReply, error) {
-		ctx, cancel := f.judge.Linger(ctx, n)
+		sent := time.Now()
+		lingering, cancel := f.judge.Linger(ctx, n)
 		defer cancel()
-		return n.Replica.HistorySince(ctx, request)
+
+		reply, err := n.Replica.HistorySince(lingering, request)
+		if err != nil && context.Cause(ctx) == judge.ErrDecided && judge.HasTimedOut(n, sent) {
+			f.judge.MissedRead(n.Incarnation(), replica.Read{Kind: replica.HistoryRead, Known: request.Known})
+		}
+		return reply, err
 	}
 
 	replies := make(chan *cluster.HistoryReply, len(view.Voters))

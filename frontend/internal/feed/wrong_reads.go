@@ -51,7 +51,7 @@ func (r *exportRun) judge(got *voterSummary, right *cluster.ExportSummary) {
 	read := replica.Read{Kind: replica.ExportRead, Export: cluster.ExportRequest{City: r.request.City}}
 	wrongPart, hasWrongPart := r.wrongParts.Load(got.voter.Node)
 	switch {
-	case got.hasMissed:
+	case got.hasMissed || got.hasTimedOut:
 		r.follower.judge.MissedRead(got.voter, read)
 	case got.hasPanicked:
 		r.follower.judge.WrongRead(got.voter, read, otherThan("export"))

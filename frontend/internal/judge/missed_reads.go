@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
 	"dems/internal/peer/replica"
 	"dems/quorum"
 )
@@ -27,6 +28,12 @@ const (
 // quorum.WrongReads missed or wrong reads of one kind, the nodes have enough hints to check the voter.
 func (j *Judge) MissedRead(voter cluster.Incarnation, read replica.Read) {
 	j.countSuspicious(voter, read, true)
+}
+
+// HasTimedOut reports whether a failed request to n, which was sent at the time sent, is a missed read. It isn't if n is
+// down, because a check would get no result either.
+func HasTimedOut(n *members.Node, sent time.Time) bool {
+	return time.Since(sent) >= members.NodeTimeout && n.Peer().Answers
 }
 
 func (j *Judge) countSuspicious(voter cluster.Incarnation, read replica.Read, isMissed bool) {

@@ -308,11 +308,15 @@ func (r *Reader) ask(ctx context.Context, n *members.Node, readings []*reading) 
 		// voters may have acknowledged writes that this node does not have yet.
 		batch.MinIndex = max(batch.MinIndex, q.view.Configuration.Topology.Index)
 	}
+	sent := time.Now()
 	request, cancel := context.WithTimeout(ctx, members.NodeTimeout)
 	defer cancel()
 	reply, err := n.Replica.Query(request, batch)
 	if err == nil && r.receive(n, &reply, readings) {
 		return
+	}
+	if err != nil && judge.HasTimedOut(n, sent) {
+		r.countMissed(n, readings)
 	}
 	if ctx.Err() != nil {
 		return
@@ -331,6 +335,16 @@ func (r *Reader) ask(ctx context.Context, n *members.Node, readings []*reading) 
 	for _, q := range readings {
 		if q.isWorthAsking(false) {
 			r.enqueue(n, q)
+		}
+	}
+}
+
+// countMissed tells the judge about those of readings that a majority has answered without n. Otherwise, a node that is
+// always too late would never be checked.
+func (r *Reader) countMissed(n *members.Node, readings []*reading) {
+	for _, q := range readings {
+		if q.hasMajority() {
+			r.judge.MissedRead(n.Incarnation(), replica.Read{Kind: replica.QueryRead, Query: q.query})
 		}
 	}
 }

@@ -79,6 +79,13 @@ func (q *reading) isWorthAsking(late bool) bool {
 	return late && q.right != nil
 }
 
+// hasMajority reports whether q was decided with a majority's answer.
+func (q *reading) hasMajority() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.right != nil
+}
+
 // add adds got, a node's answer. If the read already has the majority's answer, it instead reports true, so that the
 // caller judges got.
 func (q *reading) add(got quorum.ReadAnswer) (isLate bool) {
