@@ -65,7 +65,10 @@ func (d *Deposals) Add(complaint cluster.Complaint, at time.Time) {
 	d.all = slices.Insert(d.all, position, deposal{Complaint: complaint, at: at})
 
 	if len(d.all) > cluster.MaxDeposals {
-		oldest := max(0, slices.IndexFunc(d.all, func(known deposal) bool { return !known.counts(at) }))
+		oldest := slices.IndexFunc(d.all, func(known deposal) bool { return !known.counts(at) })
+		if oldest < 0 {
+			oldest = max(0, slices.IndexFunc(d.all, func(known deposal) bool { return known.outcome != cluster.ProvenFaulty }))
+		}
 		d.all = slices.Delete(d.all, oldest, oldest+1)
 	}
 }
@@ -131,9 +134,16 @@ func (d *Deposals) Bars(id cluster.NodeID, voters Voters, now time.Time) bool {
 
 // IsRelapse reports whether complaint, which rests on delay, is exempt from the limits of Permits. A barred node can become
 // the leader again, for example if its successor crashes. That it still fails says nothing about the other nodes. But if
-// the follower is slow itself, overload could have the same node deposed again and again.
+// the follower is slow itself, overload could have a correct node deposed again and again.
 func (d *Deposals) IsRelapse(complaint cluster.Complaint, delay Delay, voters Voters, now time.Time) bool {
-	return complaint.Charge != cluster.NoCharge && !delay.IsStrained && d.Bars(complaint.Against.Leader, voters, now)
+	leader := complaint.Against.Leader
+	if complaint.Charge == cluster.NoCharge || !d.Bars(leader, voters, now) {
+		return false
+	}
+	isProven := func(known cluster.Deposal) bool {
+		return known.Against.Leader == leader && known.Outcome == cluster.ProvenFaulty
+	}
+	return !delay.IsStrained || slices.ContainsFunc(d.Current(now), isProven)
 }
 
 // isFromStopwatch reports whether charge rests on the followers' timing. Only those elections need to be limited.
@@ -210,18 +220,25 @@ func (d *Deposals) pausedUntil(voters Voters) (until time.Time) {
 // Learn adopts what a majority of the voters reports, so that no faulty node can invent a deposal or its outcome. It
 // also lifts the deposals of nodes that have restarted, or are no longer voters. The reports must be from about now.
 func (d *Deposals) Learn(voters Voters, reports map[cluster.NodeID]cluster.LeaderReport, now time.Time) {
-	versions := map[cluster.Suspicion][]cluster.Deposal{} // of each deposal, at most one for each voter
+	// Followers can depose one leader with different charges. But a resignation needs its own majority, or one node could
+	// turn it into a deposal that limits later complaints.
+	type claim struct {
+		against       cluster.Suspicion
+		isResignation bool
+	}
+	versions := map[claim][]cluster.Deposal{} // of each deposal, at most one for each voter
 	for _, voter := range voters {
 		isSeen := map[cluster.Suspicion]bool{}
 		for _, reported := range reports[voter.Node].Deposals {
 			if !isSeen[reported.Against] {
 				isSeen[reported.Against] = true
-				versions[reported.Against] = append(versions[reported.Against], reported)
+				key := claim{reported.Against, reported.Charge == cluster.Resigns}
+				versions[key] = append(versions[key], reported)
 			}
 		}
 	}
 
-	for against, all := range versions {
+	for key, all := range versions {
 		if len(all) < voters.Majority() {
 			continue
 		}
@@ -231,7 +248,7 @@ func (d *Deposals) Learn(voters Voters, reports map[cluster.NodeID]cluster.Leade
 		d.Add(confirmed.Complaint, now.Add(-confirmed.Age))
 
 		slices.SortFunc(all, func(a, b cluster.Deposal) int { return cmp.Compare(b.Outcome, a.Outcome) })
-		d.Conclude(against, all[voters.Majority()-1].Outcome)
+		d.Conclude(key.against, all[voters.Majority()-1].Outcome)
 	}
 
 	for i := range d.all {

@@ -179,3 +179,33 @@ func TestResignationDoesNotProtectTheNextLeader(t *testing.T) {
 		t.Error("a follower may not complain about the next leader")
 	}
 }
+
+func TestFaultyNodeIsNeitherExcusedByStrainNorForgotten(t *testing.T) {
+	var deposals quorum.Deposals
+	first := complaintAbout("n1", 2, cluster.FailsWrite)
+	deposals.Add(first, judgedAt)
+	deposals.Conclude(first.Against, cluster.ProvenFaulty)
+	for i := range uint64(cluster.MaxDeposals) {
+		deposals.Add(complaintAbout("n2", 3+i, cluster.Resigns), judgedAt)
+	}
+
+	delay := quorum.Delay{Excess: quorum.FailureMargin, IsStrained: true}
+	if !deposals.IsRelapse(complaintAbout("n1", 100, cluster.FailsWrite), delay, votersNamed("n1", "n2", "n3"), judgedAt) {
+		t.Error("its next failure is no relapse")
+	}
+}
+
+func TestResignationNeedsItsOwnMajority(t *testing.T) {
+	reportOf := func(charge cluster.Charge) cluster.LeaderReport {
+		return cluster.LeaderReport{Deposals: []cluster.Deposal{{Complaint: complaintAbout("n1", 2, charge)}}}
+	}
+	for second, want := range map[cluster.Charge]bool{cluster.Resigns: true, cluster.FailsWrite: false} {
+		var deposals quorum.Deposals
+		reports := map[cluster.NodeID]cluster.LeaderReport{"n2": reportOf(cluster.Resigns), "n3": reportOf(second)}
+		deposals.Learn(votersNamed("n1", "n2", "n3"), reports, judgedAt)
+
+		if got := deposals.Has("n1", judgedAt); got != want {
+			t.Errorf("the second witness says %q: deposed is %t, want %t", second, got, want)
+		}
+	}
+}
