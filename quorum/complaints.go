@@ -31,9 +31,8 @@ const (
 	lateWrites = 5
 	lateWindow = 10 * time.Second
 	lateShare  = 3
-	// A quiet cluster never has that many writes. There, a leader is slow if it has delayed seriesWrites writes in a row,
-	// over at least seriesTime. Writes count as in a row if at most seriesGap entries lie between them, which allows for the
-	// followers' duplicates.
+	// A quiet cluster never has that many writes. There, a leader is slow if it has delayed seriesWrites writes, over at least
+	// seriesTime, and each is at most seriesGap entries after the one before. Some of those are the followers' duplicates.
 	seriesWrites = 3
 	seriesTime   = 4 * time.Second
 	seriesGap    = 10
@@ -51,10 +50,11 @@ type Complaints struct {
 	demanded time.Time
 }
 
-// lateSeries is a number of late writes in a row.
+// lateSeries is a number of late writes that are close together in the log.
 type lateSeries struct {
 	writes int
 	began  time.Time // when the first one was executed
+	logEnd uint64    // when the last one was executed
 }
 
 type overdueWrite struct {
@@ -81,12 +81,7 @@ func (c *Complaints) Waiting(charge cluster.Charge, delay Delay, now time.Time) 
 }
 
 // LogEndsAt records the index of the follower's last entry. The caller calls it before each call of Executed.
-func (c *Complaints) LogEndsAt(index uint64) {
-	if index > c.logEnd+seriesGap { // no front end has found the writes in between slow
-		c.series = lateSeries{}
-	}
-	c.logEnd = index
-}
+func (c *Complaints) LogEndsAt(index uint64) { c.logEnd = index }
 
 // Executed records the final delay of a write that was timed from started until now.
 func (c *Complaints) Executed(started time.Time, delay Delay, now time.Time) {
@@ -98,12 +93,14 @@ func (c *Complaints) Executed(started time.Time, delay Delay, now time.Time) {
 	}
 
 	switch {
-	case delay.Excess < SlowMargin || delay.IsStrained:
+	case delay.Excess < SlowMargin: // a bug may delay only one kind of write, so the series continues
+	case delay.IsStrained:
 		c.series = lateSeries{}
-	case c.series.writes == 0:
-		c.series = lateSeries{writes: 1, began: now}
+	case c.series.writes == 0 || c.logEnd > c.series.logEnd+seriesGap:
+		c.series = lateSeries{writes: 1, began: now, logEnd: c.logEnd}
 	default:
 		c.series.writes++
+		c.series.logEnd = c.logEnd
 	}
 
 	c.timings = append(c.timings, timing{ended: now, delay: delay})

@@ -78,6 +78,7 @@ func TestSlowLeaderNeedsSeveralSeparateDelays(t *testing.T) {
 		late, onTime int
 		period       time.Duration // between the late writes, each of which takes 300 ms
 		untimed      uint64        // how many entries lie between them
+		isStrained   bool
 		want         cluster.Charge
 	}{
 		"five late writes":        {late: 5, period: time.Second, untimed: 100, want: cluster.DelaysWrites},
@@ -86,16 +87,16 @@ func TestSlowLeaderNeedsSeveralSeparateDelays(t *testing.T) {
 		"spread over 12 seconds":  {late: 5, period: 3 * time.Second, untimed: 100},
 		"three rare writes":       {late: 3, period: time.Hour, untimed: 2, want: cluster.DelaysWrites},
 		"two rare writes":         {late: 2, period: time.Hour, untimed: 2},
-		"then a prompt one":       {late: 3, onTime: 1, period: time.Hour, untimed: 2},
-		"every third write":       {late: 5, onTime: 10, period: time.Second, want: cluster.DelaysWrites},
-		"fewer than one in three": {late: 5, onTime: 11, period: time.Second},
+		"a slow follower":         {late: 3, period: time.Hour, untimed: 2, isStrained: true},
+		"every third write":       {late: 5, onTime: 10, period: time.Second, untimed: 100, want: cluster.DelaysWrites},
+		"fewer than one in three": {late: 5, onTime: 11, period: time.Second, untimed: 100},
 	} {
 		var evidence quorum.Complaints
 		now := judgedAt
 		for i := range uint64(test.late) {
 			evidence.LogEndsAt(i * (1 + test.untimed))
 			now = now.Add(test.period)
-			evidence.Executed(now.Add(-300*time.Millisecond), quorum.Delay{Excess: quorum.SlowMargin}, now)
+			evidence.Executed(now.Add(-300*time.Millisecond), quorum.Delay{Excess: quorum.SlowMargin, IsStrained: test.isStrained}, now)
 		}
 		for range test.onTime {
 			evidence.Executed(now, quorum.Delay{Excess: quorum.SlowMargin - 1}, now)

@@ -267,16 +267,21 @@ func TestLeaderThatStallsRegularlyIsDeposed(t *testing.T) {
 }
 
 func TestSlowLeaderOfQuietClusterIsDeposed(t *testing.T) {
-	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
-		slow := f.breakLeader(delays(300 * time.Millisecond))
-		for range 3 {
-			time.Sleep(6 * time.Second)
-			f.book(f.core)
-		}
+	const lateWrites = 4 // the followers see only the end of the first
+	for _, every := range []uint64{1, 2} {
+		t.Run(fmt.Sprint("one batch in ", every), func(t *testing.T) {
+			runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+				slow := f.breakLeader(onlyForBookings(stalls(300*time.Millisecond, every)))
+				for range lateWrites * every {
+					time.Sleep(11 * time.Second)
+					f.book(f.core)
+				}
 
-		time.Sleep(time.Second)
-		f.expectProblem(slow, cluster.Deposed)
-	})
+				time.Sleep(time.Second)
+				f.expectProblem(slow, cluster.Deposed)
+			})
+		})
+	}
 }
 
 // The followers find nothing wrong with such a leader, so the front end has to take their route.

@@ -20,8 +20,9 @@ const (
 	escalationPause = 500 * time.Millisecond
 	// escalationTimeout limits the wait for the followers' responses. Their timers continue after it.
 	escalationTimeout = 10 * time.Second
-	// slowMemory is for how long a slow batch makes later ones be escalated sooner.
-	slowMemory = 10 * time.Second
+	// A slow batch makes later ones be escalated sooner, for slowMemory and at least for watchedBatches batches.
+	watchedBatches = 8
+	slowMemory     = 10 * time.Second
 	// During that time, a batch is escalated once it has taken minHeadStart longer than a fast one, so that those don't use up
 	// the turns. With near nodes, that is after maxHeadStart at the latest.
 	minHeadStart = 10 * time.Millisecond
@@ -43,6 +44,7 @@ type escalator struct {
 	slowAt     time.Time     // when the last slow batch was decided
 	slowTook   time.Duration // how long that batch took
 	slowInARow int           // how many of the last batches were slow
+	watched    int           // how many of the watchedBatches are still to come
 	fastTook   time.Duration // how long the last batch took that wasn't slow
 }
 
@@ -55,18 +57,20 @@ func (e *escalator) noteBatch(v *members.View, took time.Duration) {
 	if !isSlow {
 		e.slowInARow = 0
 		e.fastTook = took
+		e.watched = max(0, e.watched-1)
 		return
 	}
 	e.slowInARow++
+	e.watched = watchedBatches
 	e.slowAt = time.Now()
 	e.slowTook = took
 }
 
-// hasSeenSlowBatch reports whether the previous batch, or a recent one, was slow.
+// hasSeenSlowBatch reports whether a recent batch was slow.
 func (e *escalator) hasSeenSlowBatch() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.slowInARow > 0 || time.Since(e.slowAt) < slowMemory
+	return e.watched > 0 || time.Since(e.slowAt) < slowMemory
 }
 
 // dueAfter returns how long after started a batch should be escalated. slow is the result of slowAfter.
@@ -79,7 +83,7 @@ func (e *escalator) dueAfter(started time.Time, slow time.Duration) time.Duratio
 
 	distance := slow - quorum.SlowMargin
 	early := min(e.fastTook+minHeadStart, distance+maxHeadStart)
-	isRecurring := started.Sub(e.slowAt) < slowMemory
+	isRecurring := e.watched > 0 || started.Sub(e.slowAt) < slowMemory
 	isTurnLate := e.last.Add(escalationPause).Sub(started) > early
 	switch {
 	case isRecurring && isTurnLate && e.slowTook < briefDelay:
@@ -90,8 +94,6 @@ func (e *escalator) dueAfter(started time.Time, slow time.Duration) time.Duratio
 		return 0
 	case isRecurring:
 		return early
-	case e.slowInARow > 0: // writes are rare, so no other batch needs the turn
-		return 0
 	}
 	return slow
 }
