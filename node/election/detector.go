@@ -48,7 +48,7 @@ type failureDetector struct {
 	next     *probe            // the probe that callers are waiting for, or nil
 	slowest  quorum.Slowest    // the response times of the observed leader
 
-	confirmed sighting // the last probe to which a leader responded that it leads; only run uses it
+	answers answerHistory // only run uses it
 }
 
 // probe is one request that asks a leader whether it still leads.

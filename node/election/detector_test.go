@@ -121,3 +121,30 @@ func TestProbesAreShared(t *testing.T) {
 		t.Error("a probe that is over is shared")
 	}
 }
+
+func TestOnlyAResponsiveLeaderResigns(t *testing.T) {
+	for name, test := range map[string]struct {
+		answers  []probeAnswer
+		interval time.Duration
+		want     bool
+	}{
+		"it gives up":             {[]probeAnswer{stillLeads, hasGivenUp}, probeInterval, true},
+		"a later probe":           {[]probeAnswer{stillLeads, hasGivenUp, hasGivenUp}, 3 * probeInterval, true},
+		"it may have been paused": {[]probeAnswer{stillLeads, hasGivenUp}, idleProbeInterval, false},
+		"a partition just ended":  {[]probeAnswer{stillLeads, noAnswer, stillLeads, hasGivenUp}, probeInterval, false},
+		"it hands over":           {[]probeAnswer{stillLeads, hasMovedOn}, probeInterval, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			detector := newFailureDetector(&Config{Settings: DefaultSettings()}, nil)
+			var p *probe
+			for _, answer := range test.answers {
+				time.Sleep(test.interval)
+				p, _ = detector.begin(cluster.Suspicion{Leader: "n1", Term: 5})
+				detector.noteAnswer(p, answer, time.Now())
+			}
+			if p.hasResigned != test.want {
+				t.Errorf("%s: resigned is %t, want %t", name, p.hasResigned, test.want)
+			}
+		})
+	}
+}

@@ -17,14 +17,29 @@ type sighting struct {
 	at     time.Time
 }
 
+// answerHistory is what the earlier probes have shown.
+type answerHistory struct {
+	missed    time.Time         // when the last probe ended that got no response in time
+	confirmed sighting          // the last probe to which a leader responded that it leads, at least a lease after missed
+	resigned  cluster.Suspicion // the leader that has resigned since then, if any
+}
+
 // noteAnswer finds out whether answer shows a resignation. It belongs to p, which was sent at the time sent.
+//
+// A correct leader also steps down after a pause or a partition, even if that has just ended. So the leader must have
+// responded throughout its last lease.
 func (d *failureDetector) noteAnswer(p *probe, answer probeAnswer, sent time.Time) {
+	history, lease := &d.answers, d.config.LeaderLease
 	switch {
-	case answer == stillLeads:
-		d.confirmed = sighting{p.of, sent}
-	case answer == hasGivenUp && !wait.IsClosed(p.decided):
-		// A correct leader also steps down after a pause or a partition, but only if that has lasted for its whole lease.
-		p.hasResigned = d.confirmed.leader == p.of && time.Since(d.confirmed.at) < d.config.LeaderLease/2
+	case answer == noAnswer || wait.IsClosed(p.decided) || time.Since(sent) >= lease/2:
+		*history = answerHistory{missed: time.Now()}
+	case answer == stillLeads && sent.Sub(history.missed) >= lease:
+		*history = answerHistory{confirmed: sighting{p.of, sent}}
+	case answer == hasGivenUp:
+		if history.confirmed.leader == p.of && time.Since(history.confirmed.at) < lease/2 {
+			history.resigned = p.of
+		}
+		p.hasResigned = history.resigned == p.of
 	}
 }
 
