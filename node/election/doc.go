@@ -52,6 +52,7 @@
 //   - snapshot_schedule.go: members take their snapshots at different times.
 //
 // depose.go replaces a leader about which a majority complains, and effort.go measures what a follower allows it.
+// resignation.go notices a leader that gives up first.
 // guard.go lets the node protect committed entries from peers whose disks were rolled back. tolerance.go lengthens the
 // timeouts for machines that pause.
 //
