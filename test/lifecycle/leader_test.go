@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -337,6 +338,25 @@ func TestTwoFaultyLeadersOfFiveAreDeposed(t *testing.T) {
 			if got := n.Problems.Has(cluster.CannotLead); got != faulty[n.ID] {
 				f.t.Errorf("%s has the problems %q, and the faulty nodes are %v", n.ID, n.Problems, faulty)
 			}
+		}
+	})
+}
+
+// An election needs both followers to reject the leader at the same time, so they must not take turns.
+func TestFollowersDeposeTogetherAfterAFailedAttempt(t *testing.T) {
+	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+		faulty, first, second := f.roles()
+		f.liars.Store(second, true)
+		f.demandFrom(first) // it rejects the leader alone for a second, and then pauses
+		time.Sleep(300 * time.Millisecond)
+		f.liars.Clear()
+		if !strings.Contains(f.Log.Of(string(first)), "a majority complains") {
+			f.t.Fatalf("%s has not tried to depose the leader", first)
+		}
+
+		f.bugs.Store(faulty, leaderBug(drops))
+		if took := f.timeBooking(); took > resumeLimit {
+			f.t.Errorf("the booking took %v, want at most %v", took, resumeLimit)
 		}
 	})
 }

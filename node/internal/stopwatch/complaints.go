@@ -5,11 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
 	"dems/cluster"
-	"dems/internal/wait"
 	"dems/quorum"
 )
 
@@ -24,9 +24,9 @@ const (
 	resignationMemory = 3 * sharingTime
 	// consultTimeout bounds one question to a voter. It is also how long the response counts as its current complaint.
 	consultTimeout = time.Second
-	// failedDeposalPause is how long a leader that has survived a deposal is left alone, so that it can commit the writes
-	// that still work.
-	failedDeposalPause = 2 * time.Second
+	// failedDeposalPause, times 1 to 2, is how long a leader that has survived a deposal is left alone, so that it can commit
+	// the writes that still work. It varies, because lying nodes could otherwise keep two groups of voters out of step.
+	failedDeposalPause = time.Second
 )
 
 // consultation is the state of the questions to one peer.
@@ -82,6 +82,11 @@ func (j *Judge) complaint(voters quorum.Voters) cluster.Complaint {
 		return cluster.Complaint{}
 	}
 
+	// A complaint is a promise to join the deposal. Otherwise, each follower could reject the leader while the other pauses.
+	if leader == j.spared && time.Now().Before(j.sparedUntil) {
+		return cluster.Complaint{}
+	}
+
 	charge, delay := j.evidenceLocked(leader).Charge(time.Now())
 	complaint := cluster.Complaint{Against: leader, Charge: charge}
 	if j.deposals.IsRelapse(complaint, delay, voters, time.Now()) || j.deposals.Permits(charge, delay, voters, time.Now()) {
@@ -127,14 +132,12 @@ func (j *Judge) depose(own cluster.Complaint) {
 	hasEnded := j.config.Raft.Member().Depose(j.config.Work, own.Against)
 
 	j.mu.Lock()
+	defer j.mu.Unlock()
 	j.deposing = cluster.Complaint{}
 	if !hasEnded {
 		j.deposals.Withdraw(own.Against)
-	}
-	j.mu.Unlock()
-
-	if !hasEnded {
-		wait.For(j.config.Work, failedDeposalPause)
+		j.spared = own.Against
+		j.sparedUntil = time.Now().Add(failedDeposalPause + rand.N(failedDeposalPause))
 	}
 }
 
@@ -211,6 +214,9 @@ func (j *Judge) Report(theirs cluster.Complaint) cluster.LeaderReport {
 	}
 
 	report := cluster.LeaderReport{Uptime: time.Since(j.started), Complaint: j.complaint(j.config.State.Voters())}
+	if theirs.Charge != cluster.NoCharge && report.Complaint.Charge != cluster.NoCharge { // that voter may begin now
+		j.wake.Set()
+	}
 	if j.config.Lies != nil && j.config.Lies() {
 		report.Complaint = cluster.Complaint{Against: leader, Charge: cluster.FailsWrite}
 	}

@@ -48,14 +48,16 @@ type Judge struct {
 	complaining condition.Condition // limits the log lines about this node's complaints
 	restrained  condition.Condition // limits those about complaints that it withholds
 
-	mu         sync.Mutex
-	hasStopped bool // Run is waiting for goroutines, so no more may start
-	timers     []*timer
-	leader     cluster.Suspicion // the leader that evidence is about
-	evidence   quorum.Complaints
-	deposing   cluster.Complaint // this node's complaint while a majority is replacing that leader
-	deposals   quorum.Deposals
-	peers      map[cluster.NodeID]*consultation
+	mu          sync.Mutex
+	hasStopped  bool // Run is waiting for goroutines, so no more may start
+	timers      []*timer
+	leader      cluster.Suspicion // the leader that evidence is about
+	evidence    quorum.Complaints
+	deposing    cluster.Complaint // this node's complaint while a majority is replacing that leader
+	spared      cluster.Suspicion // the last leader that has survived a deposal
+	sparedUntil time.Time         // see failedDeposalPause
+	deposals    quorum.Deposals
+	peers       map[cluster.NodeID]*consultation
 }
 
 // New returns a judge that knows of no deposal.
