@@ -250,7 +250,7 @@ func (n *Node) assembleMembership(orderer *ordering.Orderer) {
 	n.monitor = &membership.Monitor{
 		Flags: config.flags(), Dir: config.DataDir, Logger: config.Logger, Folder: n.folder,
 		Endpoint: config.Endpoint, Raft: n.raft, Peers: n.peers, State: n.state, Manager: n.manager,
-		HandOver: n.followers.HandOver, Fail: n.phase.Fail,
+		Applier: n.applier, HandOver: n.followers.HandOver, Fail: n.phase.Fail,
 		ToleratesPauses: n.config.PauseTolerance > 0,
 	}
 }

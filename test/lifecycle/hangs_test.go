@@ -105,3 +105,26 @@ func TestAcknowledgedCommandThatHangsIsNotRefused(t *testing.T) {
 		c.expect(dems.EventFull, c.booking(customerY)) // X still has the only seat
 	})
 }
+
+// n3 needs the word of both peers to refuse the command, but the new address of n1 comes later in the log.
+func TestStuckNodeFindsAPeerThatHasMoved(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		c := startLastSeatWith(t, 3, cluster.Level6, hanging)
+		c.KillNode("n3")
+		c.plantBug(everyTime, "n1", "n2")
+		_, _ = story.Ask(c.core, 5*time.Second, c.booking(customerX)) // may time out; the retry below returns the outcome
+		c.supervise(time.Minute, "n1", "n2")
+		c.expect(dems.CommandFailed, c.booking(customerX))
+
+		// n3 stores entries, so the move has a majority.
+		c.StopNode("n1")
+		c.StartNode("n3")
+		c.Place("n1", "new-"+c.Address("n1"))
+		time.Sleep(3 * time.Second) // until n3 has a leader
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		_, _ = c.core.Change(ctx, putNode("n1", c.Address("n1"))) // only n2 applies it, so the front end cannot confirm it
+		c.StartNode("n1")
+		c.awaitIncarnations(1, 1, 1)
+	})
+}

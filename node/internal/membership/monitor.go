@@ -45,6 +45,7 @@ type Monitor struct {
 	Raft     *lifecycle.Raft
 	Peers    *directory.Directory
 	State    interface{ Voters() quorum.Voters }
+	Applier  interface{ Stuck() error }
 	Manager  interface {
 		View(ctx context.Context) *quorum.View
 		Successor(ctx context.Context) cluster.NodeID
@@ -54,7 +55,7 @@ type Monitor struct {
 	Fail     func(reason error)                                 // stops the node permanently
 }
 
-// KeepInTouch keeps the node in touch with its cluster until ctx ends. While the node has no leader or is being
+// KeepInTouch keeps the node in touch with its cluster until ctx ends. While the node has no leader, is stuck or is being
 // removed, it asks all nodes that it can find for their topology, because the members may have changed while this node
 // was down.
 //
@@ -70,7 +71,9 @@ func (m *Monitor) KeepInTouch(ctx context.Context) {
 		}
 
 		phase := known.Site(m.Flags.Self).Phase
-		if m.Raft.Member().Leader() != "" && phase != cluster.Leaving && phase != cluster.Removed {
+		// A stuck node applies no changes of addresses or members, but needs to reach its peers to get past its entry.
+		isFollowing := m.Raft.Member().Leader() != "" && m.Applier.Stuck() == nil
+		if isFollowing && phase != cluster.Leaving && phase != cluster.Removed {
 			continue
 		}
 
