@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/wait"
 	"dems/node"
 	"dems/test/faultnet"
 	"dems/test/race"
@@ -234,4 +236,52 @@ func TestTransferGetsAwayFromAFaultyLeader(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTransferToADistantNodeDeposesNobody(t *testing.T) {
+	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+		leader, near, distant := f.roles()
+		for _, id := range []cluster.NodeID{leader, near} {
+			f.Network.SetLink(f.Address(id), f.Address(distant), faultnet.Link{Delay: 200 * time.Millisecond})
+			f.Network.SetLink(f.Address(distant), f.Address(id), faultnet.Link{Delay: 200 * time.Millisecond})
+		}
+		stop := f.keepBooking()
+		defer stop()
+		time.Sleep(5 * time.Second)
+
+		elections := f.countElections()
+		if err := f.transfer(distant); dems.CodeOf(err) != dems.UnsafeChange || elections() != 0 {
+			f.t.Errorf("got %v after %d elections, want unsafe_change and none", err, elections())
+		}
+	})
+}
+
+// refusingLeader is a node that never hands over.
+type refusingLeader struct{ *node.Node }
+
+func (refusingLeader) Transfer(context.Context, cluster.NodeID) error {
+	return cluster.NewReplicaError(cluster.BadRequest, errors.New("a planted bug"))
+}
+
+func TestFailedTransferAdmitsADeposal(t *testing.T) {
+	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+		leader, preferred, wanted := f.roles()
+		f.Node(leader).Serve(refusingLeader{f.Node(leader).Node})
+
+		// The wrapper lacks the calls for a deposal, so the next leader gets it only after its election.
+		next := f.Node(preferred)
+		go func() {
+			for ctx := f.t.Context(); wait.For(ctx, 100*time.Microsecond); {
+				if status, _ := next.Status(ctx); status.Leader == preferred {
+					next.Serve(refusingLeader{next.Node})
+					return
+				}
+			}
+		}()
+
+		// unsafe_change would say that the leader has not changed.
+		if err := f.transfer(wanted); dems.CodeOf(err) != dems.Indeterminate || f.WaitLeader() != preferred {
+			f.t.Errorf("got %v, and %s leads; want indeterminate, and %s", err, f.WaitLeader(), preferred)
+		}
+	})
 }

@@ -26,7 +26,8 @@ var errDeposed = cluster.NewReplicaError(cluster.NotLeader, errors.New("it did n
 
 // Transfer implements frontend.Cluster.Transfer.
 //
-// A faulty leader may be unable to hand over, so the followers are asked to depose one that doesn't. Apart from that, a
+// A faulty leader may be unable to hand over, so the followers are asked to depose one that doesn't. They do so
+// only once, because if the next leader fails too, the successor is the more likely cause. Apart from that, a
 // transfer that the leader has rejected, or whose outcome is unknown, is not retried, because each attempt pauses writes.
 func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 	var successor *members.Node // nil: any
@@ -39,6 +40,7 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 	}
 
 	var asked *members.Node // the leader that was last asked to transfer leadership
+	hasDeposed := false
 	isDone := func(leader *members.Node) bool {
 		if to != "" {
 			return leader.Is(to)
@@ -50,7 +52,8 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 		status, err := members.AskStatus(ctx, leader)
 		switch {
 		case err != nil:
-			if !isDone(leader) && o.depose(ctx, leader, to) {
+			if !isDone(leader) && !hasDeposed && o.depose(ctx, leader, to) {
+				hasDeposed = true
 				asked = leader
 			}
 			return nil, err
@@ -66,11 +69,12 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 		}
 
 		asked = leader
-		isDeposed, err := o.handOverOrDepose(ctx, leader, to)
-		switch {
-		case isDeposed: // the next leader may not be the wanted one, and is then asked in turn
-			return nil, errDeposed
-		case err == nil:
+		if hasDeposed {
+			err = leader.Replica.Transfer(ctx, to)
+		} else if hasDeposed, err = o.handOverOrDepose(ctx, leader, to); hasDeposed {
+			return nil, errDeposed // the next leader may not be the wanted one, and is then asked in turn
+		}
+		if err == nil {
 			return nil, nil
 		}
 
@@ -84,6 +88,10 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 		}
 		return nil, err
 	})
+	if err != nil && hasDeposed { // a rejection would say that nothing has changed
+		return dems.Errorf(dems.Indeterminate, "The leader did not hand over, so the other nodes have elected a new one, "+
+			"which may not be the node that you chose. Check GET /v1/cluster before you retry.")
+	}
 	if err != nil {
 		return err
 	}
@@ -103,12 +111,8 @@ func (o *Operator) handOverOrDepose(ctx context.Context, leader *members.Node, t
 	defer cancel()
 
 	returned.Wait(ctx, handOverTimeout)
-	select {
-	case <-returned:
-		if err == nil || cluster.KindOf(err) == cluster.Unauthenticated {
-			return false, err
-		}
-	default:
+	if wait.IsClosed(returned) && (err == nil || cluster.KindOf(err) == cluster.Unauthenticated) {
+		return false, err
 	}
 
 	if isDeposed = o.depose(ctx, leader, to); isDeposed {

@@ -58,5 +58,5 @@ func (g *Gate) Depose(ctx context.Context, demand replica.Demand) error {
 	if _, err := g.FindSuccessor(ctx, demand.Against.Leader, demand.Successor); err != nil {
 		return cluster.NewReplicaError(cluster.BadRequest, err)
 	}
-	return g.Judge.Demand(demand.Against)
+	return g.Judge.Demand(demand)
 }

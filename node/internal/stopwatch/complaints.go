@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 
@@ -239,15 +240,19 @@ func (j *Judge) witnessedLocked(now time.Time) []cluster.Deposal {
 	return slices.DeleteFunc(all, func(deposal cluster.Deposal) bool { return deposal.Against.Term >= term })
 }
 
-// Demand makes this node complain about the leader in against for a moment, because an operator wants another one.
-func (j *Judge) Demand(against cluster.Suspicion) error {
-	member := j.config.Raft.Member()
+// Demand makes this node complain about the leader in demand for a moment, because an operator wants another one.
+func (j *Judge) Demand(demand replica.Demand) error {
+	member, against := j.config.Raft.Member(), demand.Against
 	if leader, isFollower := member.Following(); !isFollower || leader != against {
 		return errNotFollowing
 	}
 	// The handover may have failed because of this node, and an election that needs it would then stop all writes.
 	if effort := member.Effort(); effort.Disk+effort.Execution >= quorum.FailureMargin {
 		return cluster.NewReplicaError(cluster.NotApplied, errors.New("this node is too slow to take part in an election"))
+	}
+	// Even a correct leader gives up on such a successor, because writes are paused while it waits.
+	if j.config.Peers.RoundTrip(demand.Successor) >= quorum.SlowMargin {
+		return cluster.NewReplicaError(cluster.BadRequest, errors.New("the successor is too far away"))
 	}
 
 	j.mu.Lock()
