@@ -85,7 +85,9 @@ func (e *executions) slowest() (took time.Duration) {
 		took = time.Since(e.running)
 	}
 	if time.Now().Before(e.until) {
-		took = max(took, e.longest)
+		// A timer keeps its largest allowance. Without this limit, one that begins now would excuse the leader for much
+		// longer than maxExecutionMemory.
+		took = max(took, min(e.longest, maxExecutionMemory/executionMemory))
 	}
 	return took
 }
