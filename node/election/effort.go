@@ -28,6 +28,12 @@ func (m *Member) Effort() quorum.Effort {
 	}
 }
 
+// OwnWriteTime returns how long this node has recently taken to store and execute entries. Unlike Effort, it counts a
+// finished execution in full.
+func (m *Member) OwnWriteTime() time.Duration {
+	return m.watchdog.usualOrRunning() + max(m.executions.slowest(), m.executions.remembered())
+}
+
 // InstalledSince reports whether this node has been installing a snapshot from a leader at any time since moment. It
 // never executes the entries in such a snapshot.
 func (m *Member) InstalledSince(moment time.Time) bool {
@@ -76,20 +82,27 @@ func (e *executions) end() {
 	e.running = time.Time{}
 }
 
+// remembered returns the duration of the longest finished execution that is still remembered, or 0.
+func (e *executions) remembered() time.Duration {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if time.Now().Before(e.until) {
+		return e.longest
+	}
+	return 0
+}
+
 // slowest returns the duration of the longest execution that is running or remembered.
 func (e *executions) slowest() (took time.Duration) {
 	e.mu.Lock()
-	defer e.mu.Unlock()
-
 	if !e.running.IsZero() {
 		took = time.Since(e.running)
 	}
-	if time.Now().Before(e.until) {
-		// A timer keeps its largest allowance. Without this limit, one that begins now would excuse the leader for much
-		// longer than maxExecutionMemory.
-		took = max(took, min(e.longest, maxExecutionMemory/executionMemory))
-	}
-	return took
+	e.mu.Unlock()
+
+	// A timer keeps its largest allowance. Without this limit, one that begins after the execution would excuse the leader
+	// for much longer than maxExecutionMemory.
+	return max(took, min(e.remembered(), maxExecutionMemory/executionMemory))
 }
 
 // timedMachine is a state machine whose executions are measured.

@@ -20,6 +20,9 @@ func TestFinishedExecutionExcusesTheLeaderOnlyBriefly(t *testing.T) {
 		}
 
 		e.end()
+		if got := e.remembered(); got != 2*time.Second {
+			t.Errorf("%v is remembered, want all of the 2s", got)
+		}
 		if got := allowance(); got != maxExecutionMemory {
 			t.Errorf("just after it: %v, want %v", got, maxExecutionMemory)
 		}

@@ -247,10 +247,10 @@ func (j *Judge) Demand(demand replica.Demand) error {
 		return errNotFollowing
 	}
 	// The handover may have failed because of this node, and an election that needs it would then stop all writes.
-	if effort := member.Effort(); effort.Disk+effort.Execution >= quorum.FailureMargin {
+	if member.OwnWriteTime() >= quorum.FailureMargin {
 		return cluster.NewReplicaError(cluster.NotApplied, errors.New("this node is too slow to take part in an election"))
 	}
-	// Even a correct leader gives up on such a successor, because writes are paused while it waits.
+	// Even a correct leader may give up on such a successor, because writes are paused while it waits.
 	if j.config.Peers.RoundTrip(demand.Successor) >= quorum.SlowMargin {
 		return cluster.NewReplicaError(cluster.BadRequest, errors.New("the successor is too far away"))
 	}
