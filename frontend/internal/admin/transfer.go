@@ -89,8 +89,8 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 		return nil, err
 	})
 	if err != nil && hasDeposed { // a rejection would say that nothing has changed
-		return dems.Errorf(dems.Indeterminate, "The leader did not hand over, so the other nodes have elected a new one, "+
-			"which may not be the node that you chose. Check GET /v1/cluster before you retry.")
+		return dems.Errorf(dems.Indeterminate, "The leader did not hand over, so the other nodes were asked to elect a new one. "+
+			"That may not be the node that you chose. Check GET /v1/cluster before you retry.")
 	}
 	if err != nil {
 		return err
@@ -122,8 +122,8 @@ func (o *Operator) handOverOrDepose(ctx context.Context, leader *members.Node, t
 	return isDeposed, err
 }
 
-// depose asks the followers of leader to elect another one, and reports whether they have. Each of them checks the
-// operator's token, and that the node to is fit to lead, because that may be why leader has refused.
+// depose asks the followers of leader to elect another one, and reports whether a majority has agreed. Each of them
+// checks the operator's token, and that the node to is fit to lead, because that may be why leader has refused.
 func (o *Operator) depose(ctx context.Context, leader *members.Node, to cluster.NodeID) bool {
 	ctx, cancel := context.WithTimeout(ctx, deposalTimeout)
 	defer cancel()
@@ -142,7 +142,8 @@ func (o *Operator) depose(ctx context.Context, leader *members.Node, to cluster.
 			complaining++
 		}
 		if complaining == view.Majority() {
-			return o.awaitLeader(ctx, func(next *members.Node) bool { return next != leader }) == nil
+			_ = o.awaitLeader(ctx, func(next *members.Node) bool { return next != leader }) // a slow election continues
+			return true
 		}
 		if complaining+open < view.Majority() {
 			break
