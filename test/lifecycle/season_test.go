@@ -9,17 +9,20 @@ import (
 
 	"dems"
 	"dems/node"
-	"dems/test/testcluster"
+	"dems/test/internal/story"
 )
 
 // Reads must notice that an event is over even if no write has brought the new time into the log. An event that is over
 // isn't listed as on sale, and can be archived.
 func TestIdleClusterFollowsItsClocks(t *testing.T) {
-	t.Parallel()
+	story.Run(t, idleClusterFollowsItsClocks)
+}
+
+func idleClusterFollowsItsClocks(t *testing.T) {
 	var ahead atomic.Int64
-	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+	c := story.Start(t, 3, func(config *node.Config) {
 		config.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	}})
+	})
 	core := c.Core("fe1")
 
 	tomorrow, _ := dems.ParseDate(time.Now().UTC().AddDate(0, 0, 1).Format(time.DateOnly))
