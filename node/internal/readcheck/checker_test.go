@@ -134,6 +134,19 @@ func TestFloodOfFalseHintsTakesAFifthOfTheTime(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
 		const flood = time.Minute
 		for began := time.Now(); time.Since(began) < flood; time.Sleep(10 * time.Millisecond) {
+			c.sendHints(suspect, hintsForCheck)
+		}
+		if busy := time.Duration(c.samples.Load()) * sampleTime; busy == 0 || busy > flood/5 {
+			t.Errorf("the suspect has computed samples for %v of %v", busy, flood)
+		}
+		c.expectFinding(t, false)
+	})
+}
+
+func TestConcurrentChecksShareThatFifth(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		const flood = time.Minute
+		for began := time.Now(); time.Since(began) < flood; time.Sleep(10 * time.Millisecond) {
 			c.sendHints(cluster.Incarnation{Node: "n2", Number: 1}, hintsForCheck)
 			c.sendHints(suspect, hintsForCheck)
 		}
