@@ -46,7 +46,6 @@ type Complaints struct {
 	timings  []timing     // the writes that were executed within lateWindow, oldest first
 	lastLate time.Time    // when the last late one of those was executed
 	series   lateSeries   // ends at lastLate
-	logEnd   uint64       // see LogEndsAt
 	demanded time.Time
 }
 
@@ -54,7 +53,7 @@ type Complaints struct {
 type lateSeries struct {
 	writes int
 	began  time.Time // when the first one was executed
-	logEnd uint64    // when the last one was executed
+	logEnd uint64    // the follower's last index when the last one was executed
 }
 
 type overdueWrite struct {
@@ -80,11 +79,9 @@ func (c *Complaints) Waiting(charge cluster.Charge, delay Delay, now time.Time) 
 	}
 }
 
-// LogEndsAt records the index of the follower's last entry. The caller calls it before each call of Executed.
-func (c *Complaints) LogEndsAt(index uint64) { c.logEnd = index }
-
-// Executed records the final delay of a write that was timed from started until now.
-func (c *Complaints) Executed(started time.Time, delay Delay, now time.Time) {
+// Executed records the final delay of a write that was timed from started until now. logEnd is the index of the
+// follower's last entry.
+func (c *Complaints) Executed(started time.Time, delay Delay, logEnd uint64, now time.Time) {
 	if delay.Excess >= SlowMargin {
 		if started.Before(c.lastLate) { // one stall delays the writes of all front ends, but counts only once
 			return
@@ -96,11 +93,11 @@ func (c *Complaints) Executed(started time.Time, delay Delay, now time.Time) {
 	case delay.Excess < SlowMargin: // a bug may delay only one kind of write, so the series continues
 	case delay.IsStrained:
 		c.series = lateSeries{}
-	case c.series.writes == 0 || c.logEnd > c.series.logEnd+seriesGap:
-		c.series = lateSeries{writes: 1, began: now, logEnd: c.logEnd}
+	case c.series.writes == 0 || logEnd > c.series.logEnd+seriesGap:
+		c.series = lateSeries{writes: 1, began: now, logEnd: logEnd}
 	default:
 		c.series.writes++
-		c.series.logEnd = c.logEnd
+		c.series.logEnd = logEnd
 	}
 
 	c.timings = append(c.timings, timing{ended: now, delay: delay})

@@ -68,7 +68,7 @@ func TestComplaintLastsOnlyWhileAWriteIsOverdue(t *testing.T) {
 	expect(0, cluster.NoCharge)
 
 	evidence.Waiting(cluster.FailsVerdict, quorum.Delay{Excess: quorum.FailureMargin}, judgedAt)
-	evidence.Executed(judgedAt, quorum.Delay{}, judgedAt) // another write excuses nothing
+	evidence.Executed(judgedAt, quorum.Delay{}, 0, judgedAt) // another write excuses nothing
 	expect(0, cluster.FailsVerdict)
 	expect(time.Second, cluster.NoCharge)
 }
@@ -92,14 +92,15 @@ func TestSlowLeaderNeedsSeveralSeparateDelays(t *testing.T) {
 		"fewer than one in three": {late: 5, onTime: 11, period: time.Second, untimed: 100},
 	} {
 		var evidence quorum.Complaints
+		var logEnd uint64
 		now := judgedAt
 		for i := range uint64(test.late) {
-			evidence.LogEndsAt(i * (1 + test.untimed))
+			logEnd = i * (1 + test.untimed)
 			now = now.Add(test.period)
-			evidence.Executed(now.Add(-300*time.Millisecond), quorum.Delay{Excess: quorum.SlowMargin, IsStrained: test.isStrained}, now)
+			evidence.Executed(now.Add(-300*time.Millisecond), quorum.Delay{Excess: quorum.SlowMargin, IsStrained: test.isStrained}, logEnd, now)
 		}
 		for range test.onTime {
-			evidence.Executed(now, quorum.Delay{Excess: quorum.SlowMargin - 1}, now)
+			evidence.Executed(now, quorum.Delay{Excess: quorum.SlowMargin - 1}, logEnd, now)
 		}
 
 		if got, _ := evidence.Charge(now); got != test.want {

@@ -223,8 +223,7 @@ func (j *Judge) measure(ctx context.Context, t *timer, watch *quorum.Stopwatch) 
 			return delay, false
 		case wait.IsClosed(t.responded) || delay.Excess >= quorum.SlowMargin:
 			j.addEvidence(t, delay, func(evidence *quorum.Complaints) {
-				evidence.LogEndsAt(member.LastIndex())
-				evidence.Executed(watch.Started, delay, read)
+				evidence.Executed(watch.Started, delay, member.LastIndex(), read)
 			})
 			return delay, false
 		default:
