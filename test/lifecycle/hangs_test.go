@@ -120,10 +120,8 @@ func TestStuckNodeFindsAPeerThatHasMoved(t *testing.T) {
 		c.StopNode("n1")
 		c.StartNode("n3")
 		c.Place("n1", "new-"+c.Address("n1"))
-		time.Sleep(3 * time.Second) // until n3 has a leader
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		defer cancel()
-		_, _ = c.core.Change(ctx, putNode("n1", c.Address("n1"))) // only n2 applies it, so the front end cannot confirm it
+		time.Sleep(3 * time.Second)                                             // until n3 has a leader
+		_ = story.Change(c.core, 5*time.Second, putNode("n1", c.Address("n1"))) // only n2 applies it, so the front end cannot confirm it
 		c.StartNode("n1")
 		c.awaitIncarnations(1, 1, 1)
 	})

@@ -40,10 +40,11 @@ type Sources struct {
 	Workers *work.Group
 	Judge   Judge
 
-	last     atomic.Pointer[members.Node] // the node that served the last successful fetch
-	took     atomic.Int64                 // how long that node took, as a time.Duration
-	usual    atomic.Int64                 // the shorter of the last two values of took, so that one slow fetch doesn't count
-	fetches  atomic.Uint64                // how many have begun
+	last atomic.Pointer[members.Node] // the node that served the last successful fetch
+	took atomic.Int64                 // how long that node took, as a time.Duration
+	// usual is the shorter of the last two fetch times. A single slow fetch does not raise it.
+	usual    atomic.Int64
+	fetches  atomic.Uint64 // how many have begun
 	requests sync.WaitGroup
 }
 

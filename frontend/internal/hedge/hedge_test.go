@@ -92,13 +92,7 @@ func TestFetch(t *testing.T) {
 		"all nodes fail":         {nodes: []script{failing, failing}, took: 2 * ms, finished: []bool{true, true}, err: errFinal},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			workers := work.NewGroup()
-			workers.Open()
-			defer workers.Stop()
-			sources := &Sources{Workers: workers, Judge: judge.New(nil, workers, nil, nil)}
-
-			var anyReplica struct{ cluster.Replica }
-			nodes := []*members.Node{members.NewNode("a", anyReplica), members.NewNode("b", anyReplica)}
+			sources, nodes := newSources(t, "a", "b")
 			finished := make([]bool, len(nodes))
 			began := time.Now()
 			_, err := Fetch(t.Context(), sources, nodes, func(ctx context.Context, n *members.Node) (int, error) {
@@ -132,13 +126,7 @@ func TestRepeatedFetches(t *testing.T) {
 		"all nodes are equally slow": {first: always(500 * ms), others: always(500 * ms), within: fetches * 500 * ms, maxRequests: 94},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			workers := work.NewGroup()
-			workers.Open()
-			defer workers.Stop()
-			sources := &Sources{Workers: workers, Judge: judge.New(nil, workers, nil, nil)}
-
-			var anyReplica struct{ cluster.Replica }
-			nodes := []*members.Node{members.NewNode("a", anyReplica), members.NewNode("b", anyReplica), members.NewNode("c", anyReplica)}
+			sources, nodes := newSources(t, "a", "b", "c")
 			var requests atomic.Int64
 			began := time.Now()
 			for fetch := range fetches {
@@ -169,4 +157,17 @@ func stalledFor(fetches int) func(int) time.Duration {
 		}
 		return ms
 	}
+}
+
+// newSources returns sources that work until the test ends, and a node for each of addresses.
+func newSources(t *testing.T, addresses ...string) (sources *Sources, nodes []*members.Node) {
+	workers := work.NewGroup()
+	workers.Open()
+	t.Cleanup(workers.Stop)
+
+	var anyReplica struct{ cluster.Replica }
+	for _, address := range addresses {
+		nodes = append(nodes, members.NewNode(address, anyReplica))
+	}
+	return &Sources{Workers: workers, Judge: judge.New(nil, workers, nil, nil)}, nodes
 }

@@ -70,7 +70,11 @@ func (e *escalator) noteBatch(v *members.View, took time.Duration) {
 func (e *escalator) hasSeenSlowBatch() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.watched > 0 || time.Since(e.slowAt) < slowMemory
+	return e.remembersSlowBatchLocked(time.Now())
+}
+
+func (e *escalator) remembersSlowBatchLocked(at time.Time) bool {
+	return e.watched > 0 || at.Sub(e.slowAt) < slowMemory
 }
 
 // dueAfter returns how long after started a batch should be escalated. slow is the result of slowAfter.
@@ -83,7 +87,7 @@ func (e *escalator) dueAfter(started time.Time, slow time.Duration) time.Duratio
 
 	distance := slow - quorum.SlowMargin
 	early := min(e.fastTook+minHeadStart, distance+maxHeadStart)
-	isRecurring := e.watched > 0 || started.Sub(e.slowAt) < slowMemory
+	isRecurring := e.remembersSlowBatchLocked(started)
 	isTurnLate := e.last.Add(escalationPause).Sub(started) > early
 	switch {
 	case isRecurring && isTurnLate && e.slowTook < briefDelay:
