@@ -254,7 +254,7 @@ func (d *Deposals) Learn(voters Voters, reports map[cluster.NodeID]cluster.Leade
 	for i := range d.all {
 		known := &d.all[i]
 		report, hasReported := reports[known.Against.Leader]
-		hasRestarted := hasReported && report.Uptime < now.Sub(known.at)
+		hasRestarted := hasReported && report.Uptime <= now.Sub(known.at)
 		if hasRestarted || !voters.Has(known.Against.Leader) {
 			known.isLifted = true
 		}

@@ -126,6 +126,7 @@ func TestDeposalIsLearnedOnlyFromAMajority(t *testing.T) {
 		"a stall, long ago":      {reports{"n2": cured, "n3": cured}, 9 * time.Minute, ""},
 		"the node still runs":    {reports{"n1": {Uptime: time.Hour}, "n2": faulty, "n3": faulty}, 0, cluster.CannotLead},
 		"the node has restarted": {reports{"n1": {Uptime: time.Second}, "n2": faulty, "n3": faulty}, 0, ""},
+		"it restarted at once":   {reports{"n1": {Uptime: time.Minute}, "n2": faulty, "n3": faulty}, 0, ""},
 	} {
 		var deposals quorum.Deposals
 		deposals.Learn(threeVoters, test.reports, judgedAt)

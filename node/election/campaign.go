@@ -108,8 +108,8 @@ func (e *election) isGone(ctx context.Context, s cluster.Suspicion) (bool, error
 	if e.config.Work.Err() != nil { // the probe may have failed only because this node is stopping
 		return false, cluster.ErrStopping
 	}
-	if p.hasResigned && e.follows(p.of) { // in a handover, the leader steps down after the next term has begun
-		e.resigned.Store(&sighting{p.of, time.Now()})
+	if p.resignation != nil && e.follows(p.of) { // in a handover, the leader steps down after the next term has begun
+		e.resigned.Store(p.resignation)
 	}
 	return p.gone && p.of == s, nil
 }

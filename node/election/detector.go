@@ -56,7 +56,7 @@ type probe struct {
 	of          cluster.Suspicion // the leader and its term
 	decided     chan struct{}     // is closed when gone is set
 	gone        bool              // the leader does not respond, or no longer leads
-	hasResigned bool              // see resignation.go; is set before gone
+	resignation *sighting         // nil unless the leader has resigned; is set before gone
 }
 
 // probeAnswer is a leader's response to a probe.

@@ -137,13 +137,19 @@ func TestOnlyAResponsiveLeaderResigns(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			detector := newFailureDetector(&Config{Settings: DefaultSettings()}, nil)
 			var p *probe
+			lastLed := time.Now().Add(test.interval) // the first probe
 			for _, answer := range test.answers {
 				time.Sleep(test.interval)
 				p, _ = detector.begin(cluster.Suspicion{Leader: "n1", Term: 5})
 				detector.noteAnswer(p, answer, time.Now())
 			}
-			if p.hasResigned != test.want {
-				t.Errorf("%s: resigned is %t, want %t", name, p.hasResigned, test.want)
+
+			hasResigned := p.resignation != nil
+			if hasResigned != test.want {
+				t.Errorf("%s: resigned is %t, want %t", name, hasResigned, test.want)
+			}
+			if hasResigned && !p.resignation.at.Equal(lastLed) { // a restart at any later time must clear it
+				t.Errorf("%s: the resignation is dated %v, want %v", name, p.resignation.at, lastLed)
 			}
 		})
 	}

@@ -19,9 +19,9 @@ type sighting struct {
 
 // answerHistory is what the earlier probes have shown.
 type answerHistory struct {
-	missed    time.Time         // when the last probe ended that got no response in time
-	confirmed sighting          // the last probe to which a leader responded that it leads, at least a lease after missed
-	resigned  cluster.Suspicion // the leader that has resigned since then, if any
+	missed      time.Time // when the last probe ended that got no response in time
+	confirmed   sighting  // the last probe to which a leader responded that it leads, at least a lease after missed
+	hasResigned bool      // that leader has resigned since then
 }
 
 // noteAnswer finds out whether answer shows a resignation. It belongs to p, which was sent at the time sent.
@@ -35,16 +35,18 @@ func (d *failureDetector) noteAnswer(p *probe, answer probeAnswer, sent time.Tim
 		*history = answerHistory{missed: time.Now()}
 	case answer == stillLeads && sent.Sub(history.missed) >= lease:
 		*history = answerHistory{confirmed: sighting{p.of, sent}}
-	case answer == hasGivenUp:
-		if history.confirmed.leader == p.of && time.Since(history.confirmed.at) < lease/2 {
-			history.resigned = p.of
+	case answer == hasGivenUp && history.confirmed.leader == p.of:
+		history.hasResigned = history.hasResigned || time.Since(history.confirmed.at) < lease/2
+		// A restart clears a resignation, and this response may already be from the next process. So the resignation is
+		// dated to the last moment at which the node was known to lead.
+		if history.hasResigned {
+			p.resignation = new(history.confirmed)
 		}
-		p.hasResigned = history.resigned == p.of
 	}
 }
 
-// LastResignation returns the last leader that this node was ready to replace because it had resigned, and when that was.
-// The time is zero if there was none.
+// LastResignation returns the last leader that this node was ready to replace because it had resigned, and when it was
+// last seen to lead. The time is zero if there was none.
 func (m *Member) LastResignation() (leader cluster.Suspicion, at time.Time) {
 	if m == nil {
 		return leader, at
