@@ -334,7 +334,8 @@ func (f *frontEndFlags) serveClients(
 		if err != nil {
 			return err
 		}
-		background = append(background, func(ctx context.Context) { f.serveSocket(ctx, local) })
+		// The socket opens before the port is served, because its clients rely on that; see socket.Transport.
+		background = append(background, f.openSocket(local))
 	}
 	defer startAll(append(background, budget.run))()
 	defer startAll([]func(context.Context){handler.Watch})() // it stops first, because it records its last deliveries
@@ -354,15 +355,17 @@ func (f *frontEndFlags) newServer(handler *rest.Handler) (*http.Server, error) {
 	return server, nil
 }
 
-// serveSocket serves the Unix socket of --socket. A failure is only logged, and does not stop the front end, because
-// clients of the socket can also use its URL.
-func (f *frontEndFlags) serveSocket(ctx context.Context, server *http.Server) {
+// openSocket opens the Unix socket of --socket, and returns the task that serves it. A failure is only logged, and does
+// not stop the front end, because clients of the socket can also use its URL.
+func (f *frontEndFlags) openSocket(server *http.Server) (serve func(context.Context)) {
 	listener, err := socket.Listen(f.socket)
-	if err == nil {
-		err = serveUntil(ctx, server, listener, time.Second)
-	}
-	if err != nil {
-		f.serving.Logger.Error("the Unix socket of --socket is not being served; the front end keeps serving its URL", "error", err)
+	return func(ctx context.Context) {
+		if err == nil {
+			err = serveUntil(ctx, server, listener, time.Second)
+		}
+		if err != nil {
+			f.serving.Logger.Error("the Unix socket of --socket is not being served; the front end keeps serving its URL", "error", err)
+		}
 	}
 }
 

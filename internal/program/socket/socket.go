@@ -45,14 +45,34 @@ func Transport(path string, roots *x509.CertPool) *http.Transport {
 		if conn, err := new(net.Dialer).DialContext(ctx, "unix", path); err == nil {
 			return conn, nil
 		}
-		conn, err := machines.Dial(ctx, network, address)
-		if err != nil {
-			return nil, err
+		conn, hostErr := dialTLS(ctx, network, address, roots)
+		if hostErr == nil {
+			return conn, nil
 		}
-		host, _, _ := net.SplitHostPort(address)                                    // valid, as Dial succeeded
-		return tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: host}), nil // net/http does the handshake
+
+		// The front end may have been starting. It opens its socket after its port, but before its first handshake.
+		if conn, err := new(net.Dialer).DialContext(ctx, "unix", path); err == nil {
+			return conn, nil
+		}
+		return nil, hostErr
 	}
 	return &http.Transport{DialTLSContext: dial, DisableCompression: true, MaxIdleConnsPerHost: idleConnections}
+}
+
+// dialTLS connects to address, and checks its certificate against roots.
+func dialTLS(ctx context.Context, network, address string, roots *x509.CertPool) (net.Conn, error) {
+	conn, err := machines.Dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+
+	host, _, _ := net.SplitHostPort(address) // valid, as Dial succeeded
+	secure := tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: host})
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = conn.Close() // no request was sent
+		return nil, err
+	}
+	return secure, nil
 }
 
 // idleConnections matches the number of requests that a front end serves at once, so that an import or a benchmark

@@ -53,3 +53,26 @@ func TestOnlyTheSocketNeedsNoCertificate(t *testing.T) {
 		t.Errorf("with the socket: %v", err)
 	}
 }
+
+func TestSocketIsUsedIfItOpensDuringTheHandshake(t *testing.T) {
+	t.Chdir(t.TempDir())
+	local := &http.Server{Handler: http.NotFoundHandler()}
+	defer local.Close()
+
+	starting := httptest.NewUnstartedServer(http.NotFoundHandler())
+	starting.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		listener, err := Listen("socket")
+		if err == nil {
+			go local.Serve(listener)
+		}
+		return nil, err
+	}}
+	starting.StartTLS()
+	defer starting.Close()
+
+	web := http.Client{Transport: Transport("socket", nil)}
+	defer web.CloseIdleConnections()
+	if _, err := web.Head(starting.URL); err != nil {
+		t.Error(err)
+	}
+}
