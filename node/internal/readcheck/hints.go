@@ -76,7 +76,7 @@ func (h *hints) checkAgain(reads []replica.Read, now time.Time) {
 	}
 
 	h.open = reads[:1]
-	h.keep(reads, h.reads)
+	h.keep(slices.Concat(h.open, h.reads), reads) // reads that hang must not keep newer hints from ever being checked
 	h.repeat = min(max(2*h.repeat, firstRepeat), lastRepeat)
 	if h.due.IsZero() {
 		h.due = now.Add(h.repeat)
