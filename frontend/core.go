@@ -22,6 +22,7 @@ import (
 	"dems/frontend/internal/reads"
 	"dems/frontend/internal/work"
 	"dems/frontend/internal/writes"
+	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 )
 
@@ -153,7 +154,7 @@ func assemble(config Config) *Core {
 		sampler:  &sampler{watch: writer.Watch(), members: tracker, workers: group},
 		raftLog: &backups.LogReader{
 			Members: tracker, WrongRead: strikes.WrongRead, Workers: group,
-			Sources: &hedge.Sources{Workers: group, Judge: strikes},
+			Sources: &hedge.Sources{Workers: group, Judge: strikes, Kind: replica.EntriesRead},
 		},
 		saver: &backups.Saver{
 			Members: tracker, LatestIndex: asker.LatestIndex, StrikesOf: strikes.StrikesOf,

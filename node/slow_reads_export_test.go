@@ -14,19 +14,19 @@ import (
 type lateReader struct {
 	*gate.Gate
 	delay   time.Duration
-	isWrong bool // it also returns wrong results for getEvent, the history and exports
+	wrongIn replica.ReadKind // it also returns wrong results for getEvent, the history or exports; 0 for none
 }
 
 // LateReader returns a handler for the node's endpoint, which delays its reads.
-func (n *Node) LateReader(delay time.Duration, isWrong bool) cluster.Replica {
-	return &lateReader{Gate: n.gate, delay: delay, isWrong: isWrong}
+func (n *Node) LateReader(delay time.Duration, wrongIn replica.ReadKind) cluster.Replica {
+	return &lateReader{Gate: n.gate, delay: delay, wrongIn: wrongIn}
 }
 
 func (r *lateReader) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
 	wait.For(ctx, r.delay)
 	reply, err := r.Gate.Query(ctx, batch)
 	for i, answer := range reply.Answers {
-		if r.isWrong && batch.Queries[i].Command.Op != 0 && len(answer.Result) > 0 {
+		if r.wrongIn == replica.QueryRead && batch.Queries[i].Command.Op != 0 && len(answer.Result) > 0 {
 			answer.Result[len(answer.Result)-1]++
 		}
 	}
@@ -36,7 +36,7 @@ func (r *lateReader) Query(ctx context.Context, batch cluster.QueryBatch) (clust
 func (r *lateReader) HistorySince(ctx context.Context, request cluster.HistoryRequest) (cluster.HistoryReply, error) {
 	wait.For(ctx, r.delay)
 	reply, err := r.Gate.HistorySince(ctx, request)
-	if r.isWrong {
+	if r.wrongIn == replica.HistoryRead {
 		reply.Tail = append([]byte{0}, reply.Tail...)
 	}
 	return reply, err
@@ -45,7 +45,7 @@ func (r *lateReader) HistorySince(ctx context.Context, request cluster.HistoryRe
 func (r *lateReader) Export(ctx context.Context, request cluster.ExportRequest, send func(cluster.ExportProgress) error) error {
 	wait.For(ctx, r.delay)
 	return r.Gate.Export(ctx, request, func(progress cluster.ExportProgress) error {
-		if r.isWrong && !progress.Done {
+		if r.wrongIn == replica.ExportRead && !progress.Done {
 			progress.Part.Digest[0]++
 		}
 		return send(progress)

@@ -11,6 +11,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/test/faultnet"
 	"dems/test/testcluster"
@@ -25,12 +26,15 @@ func TestLateNodeIsReplacedOnlyIfItsReadsAreWrong(t *testing.T) {
 		isExport bool          // the read is an export, and not a getEvent
 		isFeed   bool          // the read is a page of the change feed
 		isIdle   bool          // nothing is on sale
+		isPolled bool          // a consumer keeps reading the change feed meanwhile
 		within   time.Duration // after the third read
 	}{
 		"300 ms late":    {delay: 300 * time.Millisecond, isWrong: true, within: 10 * time.Second},
 		"1.5 s late":     {delay: 1500 * time.Millisecond, isWrong: true, within: 20 * time.Second},
 		"a late export":  {delay: 500 * time.Millisecond, isWrong: true, isExport: true, within: 10 * time.Second},
 		"late but right": {delay: 300 * time.Millisecond, within: 10 * time.Second},
+
+		"a late export beside the feed": {delay: time.Second, isWrong: true, isExport: true, isPolled: true, within: time.Minute},
 
 		// The front end has stopped waiting for these results. Each round of a check takes as long as the delay.
 		"3 s late":              {delay: 3 * time.Second, isWrong: true, within: 2 * time.Minute},
@@ -62,8 +66,21 @@ func TestLateNodeIsReplacedOnlyIfItsReadsAreWrong(t *testing.T) {
 				if c.WaitLeader() == late {
 					late = "n2"
 				}
+				var wrongIn replica.ReadKind
+				switch {
+				case !test.isWrong:
+				case test.isFeed:
+					wrongIn = replica.HistoryRead
+				case test.isExport:
+					wrongIn = replica.ExportRead
+				default:
+					wrongIn = replica.QueryRead
+				}
 				first := c.Node(late).Node
-				c.Node(late).Serve(first.LateReader(test.delay, test.isWrong))
+				c.Node(late).Serve(first.LateReader(test.delay, wrongIn))
+				if test.isPolled {
+					pollFeed(t, core)
+				}
 
 				for range 3 {
 					time.Sleep(test.delay + 100*time.Millisecond) // the node has answered the previous read
@@ -117,6 +134,19 @@ func sellSteadily(t *testing.T, core *frontend.Core, event dems.EventKey, interv
 			book := dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: event, Time: time.Now()}
 			if _, err := core.Do(t.Context(), book); err != nil && t.Context().Err() == nil {
 				t.Errorf("booking %d: %v", number, err)
+			}
+		}
+	})
+}
+
+// pollFeed reads the change feed again and again, until the test ends.
+func pollFeed(t *testing.T, core *frontend.Core) {
+	var polling sync.WaitGroup
+	t.Cleanup(polling.Wait)
+	polling.Go(func() {
+		for wait.For(t.Context(), 50*time.Millisecond) {
+			if _, err := core.Changes(t.Context(), frontend.ChangesQuery{Limit: 1}); err != nil && t.Context().Err() == nil {
+				t.Errorf("the change feed: %v", err)
 			}
 		}
 	})

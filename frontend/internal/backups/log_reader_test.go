@@ -66,7 +66,7 @@ func (f *fixedView) View() *members.View { return &f.view }
 
 type noLinger struct{}
 
-func (noLinger) Linger(read context.Context, _ *members.Node) (context.Context, func()) {
+func (noLinger) Linger(read context.Context, _ *members.Node, _ replica.Read) (context.Context, func()) {
 	return read, func() {}
 }
 

@@ -15,6 +15,7 @@ import (
 	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/judge"
 	"dems/frontend/internal/members"
+	"dems/internal/peer/replica"
 	"dems/internal/program/crash"
 	"dems/internal/stored/bookmark"
 	"dems/quorum"
@@ -172,7 +173,7 @@ func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers cha
 	defer once.Do(func() { answers <- nil })
 
 	sent := time.Now()
-	request, cancel := r.follower.judge.Linger(ctx, n)
+	request, cancel := r.follower.judge.Linger(ctx, n, replica.Read{Kind: replica.ExportRead})
 	defer cancel()
 	slow := time.AfterFunc(exportStepTimeout, cancel)
 	defer slow.Stop()

@@ -9,6 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/hedge"
+	"dems/internal/peer/replica"
 	"dems/internal/program/crash"
 )
 
@@ -82,7 +83,10 @@ func (p *exportPlanner) plan(ctx context.Context) (*exportRun, error) {
 	}
 	roundTrip := time.Since(began)
 
-	run := &exportRun{follower: f, cluster: p.cluster, view: f.members.View(), sources: hedge.Sources{Workers: f.workers, Judge: f.judge}}
+	run := &exportRun{
+		follower: f, cluster: p.cluster, view: f.members.View(),
+		sources: hedge.Sources{Workers: f.workers, Judge: f.judge, Kind: replica.ExportRead},
+	}
 	newest := f.minIndex(run.view)
 	run.request = cluster.ExportRequest{Ticket: rand.Uint64(), City: p.city, MinIndex: newest, Index: newest + firstLead}
 

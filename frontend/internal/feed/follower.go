@@ -282,12 +282,13 @@ func (f *Follower) askVoters(
 ) <-chan *cluster.HistoryReply {
 	ask := func(_ context.Context, n *members.Node) (cluster.HistoryReply, error) {
 		sent := time.Now()
-		lingering, cancel := f.judge.Linger(ctx, n)
+		read := replica.Read{Kind: replica.HistoryRead, Known: request.Known}
+		lingering, cancel := f.judge.Linger(ctx, n, read)
 		defer cancel()
 
 		reply, err := n.Replica.HistorySince(lingering, request)
 		if err != nil && context.Cause(ctx) == judge.ErrDecided && judge.HasTimedOut(n, sent) {
-			f.judge.MissedRead(n.Incarnation(), replica.Read{Kind: replica.HistoryRead, Known: request.Known})
+			f.judge.MissedRead(n.Incarnation(), read)
 		}
 		return reply, err
 	}

@@ -149,7 +149,7 @@ func bytesOf[T any](list []T) int { return cap(list) * int(unsafe.Sizeof(list[0]
 func newSegmentCache(tracker *members.Tracker, answers Judge, group *work.Group, logger *slog.Logger) *segmentCache {
 	return &segmentCache{
 		members: tracker, judge: answers, workers: group, logger: logger, loads: make(chan struct{}, maxSegmentLoads),
-		sources: hedge.Sources{Workers: group, Judge: answers},
+		sources: hedge.Sources{Workers: group, Judge: answers, Kind: replica.SegmentRead},
 		held:    map[uint64]*cachedSegment{}, mentions: map[cluster.Digest]*mentions{},
 		pools: [...]segmentPool{visited: {maxBytes: visitedBytes}, streamed: {maxBytes: streamedBytes}},
 	}

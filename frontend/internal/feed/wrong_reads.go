@@ -14,7 +14,7 @@ import (
 type Judge interface {
 	WrongRead(voter cluster.Incarnation, read replica.Read, evidence quorum.Evidence)
 	MissedRead(voter cluster.Incarnation, read replica.Read)
-	Linger(read context.Context, n *members.Node) (request context.Context, cancel func())
+	Linger(ctx context.Context, n *members.Node, read replica.Read) (request context.Context, cancel func())
 }
 
 // otherThan returns the evidence of a wrong read of what, such as "export".

@@ -67,7 +67,7 @@ func New(tracker *members.Tracker, group *work.Group, counts *metrics.Set, logge
 	j := &Judge{
 		members: tracker, workers: group, metrics: counts, logger: logger,
 		reporter: newReporter(tracker, group, counts, logger), slots: make(chan struct{}, compareLimit),
-		late:         lateRequests{open: map[*members.Node]int{}},
+		late:         lateRequests{open: map[kindOfRead]int{}},
 		readProblems: readProblems{voters: map[cluster.Incarnation]wrongReads{}},
 	}
 	j.hints = members.Queues[replica.Hint]{

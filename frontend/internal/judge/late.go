@@ -6,27 +6,29 @@ import (
 	"sync"
 
 	"dems/frontend/internal/members"
+	"dems/internal/peer/replica"
 	"dems/internal/wait"
 )
 
 // lateLimit is how many requests to one node may continue after their reads were decided. It keeps work from piling up
-// on a slow node.
+// on a slow node. It applies to each kind of read, because frequent reads would otherwise hide the results of rare ones.
 const lateLimit = 4
 
 // ErrDecided is the cause with which a read cancels its context once it has the majority's result.
 var ErrDecided = errors.New("a majority has decided the read")
 
-// Linger returns the context for a request to n, on behalf of the read whose context is read. It ends with read. But if
-// the cause is ErrDecided, it lasts for up to members.NodeTimeout longer. Otherwise, the results of the slowest node
-// would never be compared.
+// Linger returns the context for a request to n, on behalf of read. It ends with ctx, the context of read. But if the
+// cause is ErrDecided, it lasts for up to members.NodeTimeout longer. Otherwise, the results of the slowest node would
+// never be compared. Only the fields of read that identify its kind are needed.
 //
 // The caller must call cancel when the request is over.
-func (j *Judge) Linger(read context.Context, n *members.Node) (request context.Context, cancel func()) {
-	request, end := j.workers.Bind(context.WithoutCancel(read))
-	stop := context.AfterFunc(read, func() {
+func (j *Judge) Linger(ctx context.Context, n *members.Node, read replica.Read) (request context.Context, cancel func()) {
+	kind := kindOf(n.Name(), &read)
+	request, end := j.workers.Bind(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
 		defer end()
-		if errors.Is(context.Cause(read), ErrDecided) && j.late.begin(n) {
-			defer j.late.end(n)
+		if errors.Is(context.Cause(ctx), ErrDecided) && j.late.begin(kind) {
+			defer j.late.end(kind)
 			wait.For(request, members.NodeTimeout)
 		}
 	})
@@ -36,28 +38,28 @@ func (j *Judge) Linger(read context.Context, n *members.Node) (request context.C
 	}
 }
 
-// lateRequests counts the requests to each node that Linger is keeping open.
+// lateRequests counts the requests of each kind that Linger is keeping open.
 type lateRequests struct {
 	mu   sync.Mutex
-	open map[*members.Node]int
+	open map[kindOfRead]int
 }
 
-// begin counts a request to n. It reports false if n has reached lateLimit.
-func (l *lateRequests) begin(n *members.Node) bool {
+// begin counts a request. It reports false if its kind has reached lateLimit.
+func (l *lateRequests) begin(kind kindOfRead) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.open[n] == lateLimit {
+	if l.open[kind] == lateLimit {
 		return false
 	}
-	l.open[n]++
+	l.open[kind]++
 	return true
 }
 
-func (l *lateRequests) end(n *members.Node) {
+func (l *lateRequests) end(kind kindOfRead) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.open[n]--
-	if l.open[n] == 0 {
-		delete(l.open, n)
+	l.open[kind]--
+	if l.open[kind] == 0 {
+		delete(l.open, kind)
 	}
 }

@@ -58,6 +58,10 @@ type kindOfRead struct {
 	subject dems.BrowseSubject
 }
 
+func kindOf(node cluster.NodeID, read *replica.Read) kindOfRead {
+	return kindOfRead{node: node, call: read.Kind, query: read.Query.Kind, op: read.Query.Command.Op, subject: read.Query.Browse.Subject}
+}
+
 type missCount struct {
 	incarnation   uint64
 	missed, wrong int           // since the last hints
@@ -68,9 +72,7 @@ type missCount struct {
 // count counts a read that was missed, or else wrong. It returns how many hints are due. That doesn't include those for
 // wrong reads, which are sent immediately.
 func (m *missedReads) count(voter cluster.Incarnation, read *replica.Read, isMissed bool, now time.Time) (hints int) {
-	kind := kindOfRead{
-		node: voter.Node, call: read.Kind, query: read.Query.Kind, op: read.Query.Command.Op, subject: read.Query.Browse.Subject,
-	}
+	kind := kindOf(voter.Node, read)
 
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -73,7 +73,7 @@ type Judge interface {
 	WrongAnswer(voter cluster.Incarnation, query *cluster.Query, expected, answered cluster.Answer)
 	MissedRead(voter cluster.Incarnation, read replica.Read)
 	Report(report cluster.Report)
-	Linger(read context.Context, n *members.Node) (request context.Context, cancel func())
+	Linger(ctx context.Context, n *members.Node, read replica.Read) (request context.Context, cancel func())
 }
 
 // Orderer sends a probe through the log; see AnyRead.
@@ -289,7 +289,7 @@ func (r *Reader) compare(q *reading, got quorum.ReadAnswer) {
 func (r *Reader) enqueue(n *members.Node, q *reading) {
 	if q.separate != nil {
 		r.workers.Start(func(context.Context) {
-			ctx, cancel := r.judge.Linger(q.separate, n)
+			ctx, cancel := r.judge.Linger(q.separate, n, replica.Read{Kind: replica.QueryRead, Query: q.query})
 			defer cancel()
 			r.ask(ctx, n, []*reading{q})
 		})
