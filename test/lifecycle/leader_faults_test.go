@@ -42,12 +42,18 @@ func delays(by time.Duration) leaderBug {
 
 // stalls holds up one batch in every for duration. The followers' copies of it wait only for the rest of that time.
 func stalls(duration time.Duration, every uint64) leaderBug {
+	durations := make([]time.Duration, every)
+	durations[0] = duration
+	return stallsInTurn(durations...)
+}
+
+// stallsInTurn is like stalls, but holds up each batch for the next of durations.
+func stallsInTurn(durations ...time.Duration) leaderBug {
 	var ends sync.Map // by batch number
 	return func(_ context.Context, entry *cluster.Entry) error {
-		if entry.Batch.Number%every == 0 {
-			end, _ := ends.LoadOrStore(entry.Batch.Number, time.Now().Add(duration))
-			time.Sleep(time.Until(end.(time.Time)))
-		}
+		duration := durations[entry.Batch.Number%uint64(len(durations))]
+		end, _ := ends.LoadOrStore(entry.Batch.Number, time.Now().Add(duration))
+		time.Sleep(time.Until(end.(time.Time)))
 		return nil
 	}
 }

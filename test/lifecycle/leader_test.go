@@ -267,6 +267,29 @@ func TestLeaderThatStallsRegularlyIsDeposed(t *testing.T) {
 	}
 }
 
+// The batches between two stalls must not use up the front end's escalations.
+func TestStallingLeaderIsDeposedAlthoughOtherBatchesVary(t *testing.T) {
+	const ms = time.Millisecond
+	for _, durations := range [][]time.Duration{
+		{500 * ms, 0, 15 * ms, 0},
+		{400 * ms, 0, 0, 15 * ms},
+		{400 * ms, 0, 80 * ms, 0},
+		{550 * ms, 0, 0, 120 * ms},
+	} {
+		t.Run(fmt.Sprint(durations), func(t *testing.T) {
+			runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+				slow := f.breakLeader(onlyForBookings(stallsInTurn(durations...)))
+				for end := time.Now().Add(14 * time.Second); time.Now().Before(end) && f.WaitLeader() == slow; time.Sleep(20 * ms) {
+					f.book(f.core)
+				}
+
+				time.Sleep(time.Second)
+				f.expectProblem(slow, cluster.Deposed)
+			})
+		})
+	}
+}
+
 func TestSlowLeaderOfQuietClusterIsDeposed(t *testing.T) {
 	const lateWrites = 4 // the followers see only the end of the first
 	for _, every := range []uint64{1, 2} {

@@ -23,10 +23,10 @@ const (
 	// A slow batch makes later ones be escalated sooner, for slowMemory and at least for watchedBatches batches.
 	watchedBatches = 8
 	slowMemory     = 10 * time.Second
-	// During that time, a batch is escalated once it has taken minHeadStart longer than a fast one, so that those don't use up
-	// the turns. With near nodes, that is after maxHeadStart at the latest.
-	minHeadStart = 10 * time.Millisecond
-	maxHeadStart = 50 * time.Millisecond
+	// During that time, a batch is escalated once it has taken headStart longer than the fast ones, so that those don't use up
+	// the turns. Fast batches vary, so the longest counts. Its time shrinks by one part in fastDecay with each later one.
+	headStart = 10 * time.Millisecond
+	fastDecay = 32
 	// After steadilySlow slow batches in a row, the next one is expected to be slow, too.
 	steadilySlow = 3
 	// briefDelay is the longest time of a slow batch that the followers have to see from near its start. Longer batches
@@ -45,7 +45,7 @@ type escalator struct {
 	slowTook   time.Duration // how long that batch took
 	slowInARow int           // how many of the last batches were slow
 	watched    int           // how many of the watchedBatches are still to come
-	fastTook   time.Duration // how long the last batch took that wasn't slow
+	fastTook   time.Duration // how long the recent batches took that weren't slow; see fastDecay
 }
 
 // noteBatch records that a batch has taken the time took under v.
@@ -56,7 +56,7 @@ func (e *escalator) noteBatch(v *members.View, took time.Duration) {
 	defer e.mu.Unlock()
 	if !isSlow {
 		e.slowInARow = 0
-		e.fastTook = took
+		e.fastTook = max(took, e.fastTook-e.fastTook/fastDecay)
 		e.watched = max(0, e.watched-1)
 		return
 	}
@@ -85,8 +85,11 @@ func (e *escalator) dueAfter(started time.Time, slow time.Duration) time.Duratio
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
+	// After latest, the rest of a delay like the last one would no longer be clearly late.
 	distance := slow - quorum.SlowMargin
-	early := min(e.fastTook+minHeadStart, distance+maxHeadStart)
+	latest := distance + max(headStart, (e.slowTook-slow)/2)
+	early := min(e.fastTook+headStart, latest, slow)
+
 	isRecurring := e.remembersSlowBatchLocked(started)
 	isTurnLate := e.last.Add(escalationPause).Sub(started) > early
 	switch {
