@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -118,6 +119,13 @@ func TestLeaderThatResignsIsReportedAndAvoided(t *testing.T) {
 		time.Sleep(900 * time.Millisecond)
 		f.bookFor(15 * time.Second)
 		f.expectProblem(resigning, cluster.Deposed)
+		incidents, err := f.core.Incidents(f.t.Context(), 0)
+		hasReason := func(incident cluster.Incident) bool {
+			return strings.Contains(incident.Detail, cluster.Resigns.String())
+		}
+		if err != nil || !slices.ContainsFunc(incidents, hasReason) {
+			f.t.Errorf("the incidents are %+v, %v; want one with the same reason as the status", incidents, err)
+		}
 
 		for range 4 {
 			if err := f.transfer(""); err != nil || f.WaitLeader() == resigning {
@@ -380,6 +388,26 @@ func TestFollowersDeposeTogetherAfterAFailedAttempt(t *testing.T) {
 		f.bugs.Store(faulty, leaderBug(drops))
 		if took := f.timeBooking(); took > resumeLimit {
 			f.t.Errorf("the booking took %v, want at most %v", took, resumeLimit)
+		}
+	})
+}
+
+func TestOperatorsDemandEndsThePauseAfterAFailedAttempt(t *testing.T) {
+	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
+		leader, first, second := f.roles()
+		f.liars.Store(second, true)
+		f.demandFrom(first) // it rejects the leader alone for a second, and then pauses for at least another
+		time.Sleep(1200 * time.Millisecond)
+		f.liars.Clear()
+		if !strings.Contains(f.Log.Of(string(first)), "a majority complains") || f.WaitLeader() != leader {
+			f.t.Fatalf("%s has not tried in vain to depose the leader", first)
+		}
+
+		f.demandFrom(first)
+		f.demandFrom(second)
+		time.Sleep(500 * time.Millisecond)
+		if f.WaitLeader() == leader {
+			f.t.Errorf("%s still leads", leader)
 		}
 	})
 }

@@ -258,6 +258,7 @@ func (j *Judge) Demand(demand replica.Demand) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.evidenceLocked(against).Demand(time.Now())
+	j.sparedUntil = time.Time{} // the demand reaches all followers together, and could expire during the pause
 	j.wake.Set()
 	return nil
 }

@@ -123,5 +123,10 @@ func (j *Judge) ChargeAgainst(term uint64) cluster.Charge {
 			return deposal.Charge
 		}
 	}
+
+	// A majority confirms a resignation only after the election.
+	if leader, _ := j.config.Raft.Member().LastResignation(); leader.Term == term {
+		return cluster.Resigns
+	}
 	return cluster.NoCharge
 }
