@@ -280,7 +280,9 @@ func TestStallingLeaderIsDeposedAlthoughOtherBatchesVary(t *testing.T) {
 	const ms = time.Millisecond
 	for _, durations := range [][]time.Duration{
 		{500 * ms, 0, 15 * ms, 0},
-		{400 * ms, 0, 0, 15 * ms},
+		{280 * ms, 45 * ms},
+		{480 * ms, 150 * ms},
+		{230 * ms, 230 * ms, 230 * ms, 230 * ms, 100 * ms},
 		{400 * ms, 0, 80 * ms, 0},
 		{550 * ms, 0, 0, 120 * ms},
 	} {

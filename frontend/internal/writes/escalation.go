@@ -24,9 +24,11 @@ const (
 	watchedBatches = 8
 	slowMemory     = 10 * time.Second
 	// During that time, a batch is escalated once it has taken headStart longer than the fast ones, so that those don't use up
-	// the turns. Fast batches vary, so the longest counts. Its time shrinks by one part in fastDecay with each later one.
+	// the turns. The longest fast time shrinks by one part in fastDecay with each later fast batch.
 	headStart = 10 * time.Millisecond
 	fastDecay = 32
+	// nearAllowance is about what a near follower with a fast disk allows for a write; see quorum.Effort.Allowance.
+	nearAllowance = 20 * time.Millisecond
 	// After steadilySlow slow batches in a row, the next one is expected to be slow, too.
 	steadilySlow = 3
 	// briefDelay is the longest time of a slow batch that the followers have to see from near its start. Longer batches
@@ -39,13 +41,14 @@ func slowAfter(v *members.View) time.Duration { return quorum.SlowMargin + 2*rou
 
 // escalator decides when, and how often, entries are escalated. It is safe for concurrent use.
 type escalator struct {
-	mu         sync.Mutex
-	last       time.Time     // of an escalation
-	slowAt     time.Time     // when the last slow batch was decided
-	slowTook   time.Duration // how long that batch took
-	slowInARow int           // how many of the last batches were slow
-	watched    int           // how many of the watchedBatches are still to come
-	fastTook   time.Duration // how long the recent batches took that weren't slow; see fastDecay
+	mu          sync.Mutex
+	last        time.Time     // of an escalation
+	slowAt      time.Time     // when the last slow batch was decided
+	slowTook    time.Duration // how long that batch took
+	slowInARow  int           // how many of the last batches were slow
+	watched     int           // how many of the watchedBatches are still to come
+	fastTook    time.Duration // how long the last batch took that wasn't slow
+	longestFast time.Duration // the longest recent fastTook; see fastDecay
 }
 
 // noteBatch records that a batch has taken the time took under v.
@@ -56,7 +59,8 @@ func (e *escalator) noteBatch(v *members.View, took time.Duration) {
 	defer e.mu.Unlock()
 	if !isSlow {
 		e.slowInARow = 0
-		e.fastTook = max(took, e.fastTook-e.fastTook/fastDecay)
+		e.fastTook = took
+		e.longestFast = max(took, e.longestFast-e.longestFast/fastDecay)
 		e.watched = max(0, e.watched-1)
 		return
 	}
@@ -85,11 +89,7 @@ func (e *escalator) dueAfter(started time.Time, slow time.Duration) time.Duratio
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
-	// After latest, the rest of a delay like the last one would no longer be clearly late.
-	distance := slow - quorum.SlowMargin
-	latest := distance + max(headStart, (e.slowTook-slow)/2)
-	early := min(e.fastTook+headStart, latest, slow)
-
+	early := min(e.earlyLocked(), slow)
 	isRecurring := e.remembersSlowBatchLocked(started)
 	isTurnLate := e.last.Add(escalationPause).Sub(started) > early
 	switch {
@@ -97,12 +97,24 @@ func (e *escalator) dueAfter(started time.Time, slow time.Duration) time.Duratio
 		// The followers would see only the end of this delay, and the next batch's turn would be just as late. So this
 		// batch leaves the turn to that one, unless it takes much longer than expected.
 		return e.slowTook + quorum.SlowMargin
-	case e.slowInARow >= steadilySlow:
-		return 0
 	case isRecurring:
 		return early
 	}
 	return slow
+}
+
+// earlyLocked returns after how long a batch is escalated while slow ones recur.
+func (e *escalator) earlyLocked() time.Duration {
+	latest := e.slowTook - quorum.SlowMargin // after that, the rest of a stall like the last one would not be late
+	switch {
+	case e.slowInARow >= steadilySlow:
+		return 0
+	case e.fastTook+headStart > latest: // waiting cannot single out the stalls, so the followers get a sample of all batches
+		return 0
+	}
+
+	// Fast batches vary, so it is best to outwait the longest. But one outlier must not hide every stall.
+	return max(e.fastTook+headStart, min(e.longestFast+headStart, latest-nearAllowance))
 }
 
 // takeTurn returns the followers in v to which an entry should be escalated now. It returns nil if the last escalation
