@@ -187,10 +187,20 @@ func (j *Judge) consult(id cluster.NodeID, peer *consultation, own cluster.Compl
 	}
 	for id, peer := range j.peers {
 		if age := now.Sub(peer.heard); age < consultTimeout {
-			reports[id] = cluster.LeaderReport{Uptime: peer.report.Uptime + age, Deposals: peer.report.Deposals}
+			reports[id] = agedBy(peer.report, age)
 		}
 	}
 	j.deposals.Learn(voters, reports, now)
+}
+
+// agedBy returns report as its node would give it after the time age, if nothing has changed.
+func agedBy(report cluster.LeaderReport, age time.Duration) cluster.LeaderReport {
+	report.Uptime += age
+	report.Deposals = slices.Clone(report.Deposals)
+	for i := range report.Deposals {
+		report.Deposals[i].Age += age
+	}
+	return report
 }
 
 // ask returns the report of the node id. own is this node's complaint.
