@@ -94,6 +94,9 @@ type Config struct {
 	SignIns func() []access.SignIn
 	// Accounts lets guests sign in by email. It is for demsd, whose Verify also checks their tokens. Default: they can't.
 	Accounts accountService
+	// NoPaidHolds keeps guests who have signed in by email from holding seats of paid events, and from joining their
+	// waiting lists. Default false: anybody with a mailbox can then keep those seats from the shop.
+	NoPaidHolds bool
 	// Origins lists the origins, besides the front end's own, whose web pages may use the API. An example is
 	// https://desk.example.org. Default: none.
 	Origins []string

@@ -42,7 +42,9 @@ type Config struct {
 	Mailer Mailer
 	// Budget is how many messages a day may go to addresses without an account. It must be positive.
 	Budget int
-	Logger *slog.Logger
+	// NoAccountLimits lifts the limits on what one mailbox or account may do. Those on guesses and messages remain.
+	NoAccountLimits bool
+	Logger          *slog.Logger
 }
 
 // Service signs guests in, and checks their tokens. It is safe for concurrent use.
