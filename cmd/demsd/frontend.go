@@ -35,6 +35,7 @@ type frontEndFlags struct {
 
 	acme                        acmeFlags
 	mail                        mailFlags
+	accounts                    accountFlags
 	backupStamp, membersFile    string
 	redirectListen, socket      string
 	nodes, proxyProtocol        []string
@@ -125,6 +126,7 @@ func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {
 	set.StringVar(&f.serving.SiteName, "site-name", "", "name of your venue, shown in the web console (default: DEMS)")
 	set.StringVar(&f.serving.HowToBuy, "how-to-buy", "",
 		"tell visitors how to buy tickets for paid events: text, an https:// URL, or both (default: none)")
+	set.AddFlagSet(f.accounts.flagSet())
 }
 
 // admissionArgs converts the flags of addAdmissionFlags back into arguments, which demsd dev passes to its front ends.
@@ -146,6 +148,12 @@ func (f *frontEndFlags) admissionArgs() (args []string) {
 	}
 	if f.serving.HowToBuy != "" {
 		args = append(args, "--how-to-buy", f.serving.HowToBuy)
+	}
+	if f.accounts.noPaidHolds {
+		args = append(args, "--no-paid-holds")
+	}
+	if f.accounts.noLimits {
+		args = append(args, "--no-account-limits")
 	}
 	return args
 }

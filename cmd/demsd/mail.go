@@ -38,10 +38,11 @@ func (f *mailFlags) flagSet() *pflag.FlagSet {
 	set.StringVar(&f.privacyURL, "privacy-url", "", "URL of your privacy notice, linked where guests register and in every email")
 	set.StringVar(&f.rate, "mail-rate", "",
 		"most emails that this front end sends per minute, such as 30; 10/second and 500/hour also work (default: no limit)")
-	set.StringVar(&f.signInBudget, "sign-in-budget", "",
-		fmt.Sprintf("most sign-in emails that this front end sends per day to addresses without an account (default %d)", signin.DefaultBudget))
+	set.StringVar(&f.signInBudget, "sign-in-budget", "", fmt.Sprintf("%s (default %d)", signInBudgetHelp, signin.DefaultBudget))
 	return set
 }
+
+const signInBudgetHelp = "most sign-in emails that this front end sends per day to addresses without an account"
 
 // mailSettings are the parsed mailFlags.
 type mailSettings struct {

@@ -10,6 +10,7 @@ import (
 
 	"dems/internal/mail"
 	"dems/internal/mail/message"
+	"dems/internal/signin"
 	"dems/test/testmail"
 )
 
@@ -92,5 +93,15 @@ func TestDevNeverInheritsAMailServer(t *testing.T) {
 		if !slices.Contains(variables, "DEMSD_SMTP=") || slices.Contains(variables, devMailVariable+"="+d.mailDir()) != d.mail {
 			t.Errorf("with --mail=%t, a front end gets %q", d.mail, variables)
 		}
+	}
+}
+
+func TestFlagsForAccountsNeedNoMailServer(t *testing.T) {
+	flags := parseFrontEndFlags(t, "--no-paid-holds", "--no-account-limits")
+	if err := flags.check(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := flags.addAccounts(nil, new(signin.Keys), nil); err != nil || !flags.serving.NoPaidHolds {
+		t.Errorf("got NoPaidHolds %t and the error %v, want true and none", flags.serving.NoPaidHolds, err)
 	}
 }

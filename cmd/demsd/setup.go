@@ -58,8 +58,9 @@ signing in.
 The TLS certificate comes from Let's Encrypt if you accept its terms of service. To use your own
 certificate instead, pass --tls-cert and --tls-key.
 
-To let guests sign in and get their tickets by email, pass --smtp and --mail-from. On a server that
-is already set up, the email flags need no --domain, --city or --zone. The password file is copied.
+To let guests sign in and get their tickets by email, pass --smtp and --mail-from. The password
+file is copied. On a server that is already set up, the email flags, --no-paid-holds and
+--no-account-limits need no --domain, --city or --zone.
 
 You can safely run the command again, even after an interruption. It never overwrites data or keys,
 and any setting that you omit keeps its value. To add more servers, use demsd invite and demsd join.`,
@@ -125,6 +126,9 @@ func (f *setupFlags) addForwarded(all *pflag.FlagSet) {
 	set.StringVar(&to.acme.caFile, "acme-ca", "",
 		"PEM file with the root certificates to trust for a private --acme-directory")
 	set.AddFlagSet(to.mail.flagSet())
+	set.AddFlagSet(to.accounts.flagSet())
+	set.Lookup("sign-in-budget").Usage = signInBudgetHelp + " (default: " + host.SignInBudget + " when you turn email on)"
+	set.Lookup("no-paid-holds").Usage += "; --no-paid-holds=false allows it (default: true on a new server)"
 	f.forwarded = set
 	all.AddFlagSet(set)
 }

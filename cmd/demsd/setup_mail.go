@@ -15,11 +15,14 @@ import (
 	"dems/internal/stored/keyfile"
 )
 
-// isMailStep reports whether command changes the mail settings of a server that is already set up. It then needs no
-// domain, cities or zones.
+// isMailStep reports whether command changes the settings for mail, or for the guests who sign in with it, on a server
+// that is already set up. It then needs no domain, cities or zones.
 func isMailStep(command *cobra.Command) bool {
+	flags := new(mailFlags).flagSet()
+	flags.AddFlagSet(new(accountFlags).flagSet())
+
 	hasMailFlag := false
-	new(mailFlags).flagSet().VisitAll(func(flag *pflag.Flag) {
+	flags.VisitAll(func(flag *pflag.Flag) {
 		hasMailFlag = hasMailFlag || command.Flags().Changed(flag.Name)
 	})
 	return hasMailFlag && !slices.ContainsFunc([]string{"city", "zone", "manager", "start-over", "new-keys"}, command.Flags().Changed)

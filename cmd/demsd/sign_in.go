@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/spf13/pflag"
+
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
@@ -13,6 +15,23 @@ import (
 	"dems/internal/program/input"
 	"dems/internal/signin"
 )
+
+// accountFlags set what guests who have signed in by email may do. Unlike mailFlags, they need no --smtp, because a
+// front end also accepts the tokens that the others have issued.
+type accountFlags struct {
+	noPaidHolds, noLimits bool
+}
+
+// flagSet resets f, and returns the flags that set its fields.
+func (f *accountFlags) flagSet() *pflag.FlagSet {
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	set.BoolVar(&f.noPaidHolds, "no-paid-holds", false,
+		"do not let guests who signed in by email hold seats of paid events, or join their waiting lists")
+	set.BoolVar(&f.noLimits, "no-account-limits", false,
+		"lift the limits on guests who sign in by email: new accounts per address and mailbox, a mailbox's share of "+
+			"sign-in emails, bookings per day, and the rate of writes")
+	return set
+}
 
 // parseSignInBudget returns the value of --sign-in-budget.
 func (f *mailFlags) parseSignInBudget() (int, error) {
@@ -30,13 +49,16 @@ func (f *frontEndFlags) addAccounts(core *frontend.Core, keys *signin.Keys, mail
 	if err != nil {
 		return nil, err
 	}
-	config := signin.Config{Keys: keys, Cluster: accountStore{core}, Budget: budget, Logger: f.serving.Logger}
+	config := signin.Config{
+		Keys: keys, Cluster: accountStore{core}, Budget: budget, NoAccountLimits: f.accounts.noLimits, Logger: f.serving.Logger,
+	}
 	if mailer != nil { // an interface that holds a nil pointer is not nil
 		config.Mailer = mailer
 	}
 
 	accounts := signin.New(config)
 	f.serving.Accounts = accounts
+	f.serving.NoPaidHolds = f.accounts.noPaidHolds
 	f.serving.Verify = accounts.Guard(f.serving.Verify)
 	f.serving.VerifyUnattended = accounts.Guard(f.serving.VerifyUnattended)
 	return accounts, nil

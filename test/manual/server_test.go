@@ -5,6 +5,8 @@ package manual
 import (
 	"strings"
 	"testing"
+
+	"dems/test/testmail"
 )
 
 // TestMistakesOnOneServer follows the page going-live.md, and then makes an organiser's typical mistakes. The script
@@ -27,12 +29,33 @@ func TestCloudMachines(t *testing.T) {
 	runOnServers(t, "test/manual/testdata/clouds.sh")
 }
 
+// TestSettingsForAccounts checks which servers get --no-paid-holds and --sign-in-budget from demsd setup and demsd join.
+func TestSettingsForAccounts(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	server := testmail.Start(t, testmail.Config{})
+	if err := s.run(setUpMachines(t) + s.setMailServer(server) + read(t, "test/manual/testdata/accounts.sh")); err != nil {
+		t.Error(err)
+	}
+}
+
+// setMailServer returns a command that sets $SMTP to the URL of server.
+func (s *shell) setMailServer(server *testmail.Server) string {
+	port := server.URL[strings.LastIndexByte(server.URL, ':')+1:]
+	s.ports[port] = port // withFreePorts would replace it
+	return "SMTP=" + server.URL + "\n"
+}
+
 // runOnServers runs the file script on the machines of servers.md.
 func runOnServers(t *testing.T, script string) {
 	t.Parallel()
-	// The page's first command is a hidden step that sets up simulated machines; see testdata/servers.sh.
-	setUpMachines, _, _ := strings.Cut(strings.TrimSpace(readPage(t, "docs/operating/servers.md").script()), "\n")
-	if err := newShell(t).run(setUpMachines + "\n" + read(t, script)); err != nil {
+	if err := newShell(t).run(setUpMachines(t) + read(t, script)); err != nil {
 		t.Error(err)
 	}
+}
+
+// setUpMachines returns the first command of servers.md, a hidden step that simulates machines; see testdata/servers.sh.
+func setUpMachines(t *testing.T) string {
+	command, _, _ := strings.Cut(strings.TrimSpace(readPage(t, "docs/operating/servers.md").script()), "\n")
+	return command + "\n"
 }

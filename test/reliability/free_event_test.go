@@ -46,7 +46,7 @@ func TestFreeEvent(t *testing.T) {
 	v.signIn(second, "bob@guests.test")
 
 	second.run(`demsd setup --smtp ""`, "Email is off")
-	second.run("test ! -e /etc/dems/mail/password; ! grep -E 'SMTP|MAIL|PRIVACY' /etc/dems/frontend.conf")
+	second.run("test ! -e /etc/dems/mail/password; ! grep -E 'SMTP|MAIL|PRIVACY|BUDGET' /etc/dems/frontend.conf")
 }
 
 func newMailVenue(t *testing.T, file string) *mailVenue {

@@ -279,7 +279,7 @@ This link signs in the manager %[2]s for 90 days. Anyone who has it can use it, 
 Next: copy the backups and the log to another machine (see %[4]s),
 and import your events:
   demsctl --user %[2]s import programme.csv --add-types --ids own
-%[5]s`, s.wanted.url(), s.Manager, token, backupPage, s.notes()+s.warnings)
+%[5]s`, s.wanted.url(), s.Manager, token, backupPage, s.budgetAdvice()+s.notes()+s.warnings)
 	return err
 }
 
@@ -306,8 +306,7 @@ func (s *setup) notes() string {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.FrontEnd)) {
 		if s.found.frontEnd.Get(name) != s.wanted.frontEnd.Get(name) || slices.Contains(s.newMailFiles, name) {
-			flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, "DEMSD_"), "_", "-"))
-			flags = append(flags, "--"+flag+" "+safetext.ShellWord(s.FrontEnd[name]))
+			flags = append(flags, asFlag(name, s.FrontEnd[name]))
 		}
 	}
 
@@ -316,4 +315,13 @@ func (s *setup) notes() string {
 	}
 	return fmt.Sprintf("note: each server has its own settings. Also run demsd setup on the servers of %v with: %s\n",
 		slices.Sorted(maps.Keys(s.record.Others())), strings.Join(flags, " "))
+}
+
+// asFlag returns the flag that sets the variable name to value, as it is typed in a shell.
+func asFlag(name, value string) string {
+	flag := "--" + strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, "DEMSD_"), "_", "-"))
+	if value == "true" || value == "false" { // a Boolean flag does not take the next word as its value
+		return flag + "=" + value
+	}
+	return flag + " " + safetext.ShellWord(value)
 }

@@ -10,6 +10,11 @@ import (
 	"dems/internal/program/input"
 )
 
+// SignInBudget is the --sign-in-budget that a server gets when Setup turns its email on.
+const SignInBudget = "4000"
+
+const budgetVariable = "DEMSD_SIGN_IN_BUDGET"
+
 // MailOptions is the part of Options that concerns email. The flags themselves are in Options.FrontEnd.
 type MailOptions struct {
 	// Password and CA are the contents of the files that the operator has passed, or nil. Setup keeps copies, because the
@@ -36,6 +41,25 @@ func (s *setup) mailCopies() []mailCopy {
 }
 
 func (c *config) sendsMail() bool { return c.frontEnd.Get("DEMSD_SMTP") != "" }
+
+// addSignInBudget sets SignInBudget in wanted if this run turns email on without a budget. It can't be a default of
+// every new file, because the front end rejects a budget without a mail server. A server that already sends mail keeps
+// its budget, which may be all that its provider's quota allows.
+func (s *setup) addSignInBudget(wanted *config) {
+	if wanted.sendsMail() && !s.found.sendsMail() && wanted.frontEnd.Get(budgetVariable) == "" {
+		wanted.frontEnd = wanted.frontEnd.With(map[string]string{budgetVariable: SignInBudget})
+	}
+}
+
+// budgetAdvice returns lines for the summary if the server has SignInBudget, and otherwise "". It does not ask whether
+// this run has set the budget, because an earlier one may have been interrupted before its summary.
+func (s *setup) budgetAdvice() string {
+	if s.wanted.frontEnd.Get(budgetVariable) != SignInBudget {
+		return ""
+	}
+	return "This server sends up to " + SignInBudget + " sign-in emails a day to new addresses, in addition to tickets and news.\n" +
+		"Compare that with your mail provider's daily quota. To change it: demsd setup --sign-in-budget NUMBER\n"
+}
 
 // isMailStep reports whether this run only changes the settings of a server that is already set up.
 func (s *setup) isMailStep() bool { return len(s.Cities) == 0 }
@@ -96,6 +120,6 @@ func (s *setup) printMailSummary() error {
 	if s.wanted.sendsMail() {
 		state = "Email is on. To send yourself a test message: demsctl mail test ADDRESS"
 	}
-	_, err := fmt.Fprintf(s.Out, "ready: %s\n%s\n%s", s.wanted.url(), state, s.notes()+s.warnings)
+	_, err := fmt.Fprintf(s.Out, "ready: %s\n%s\n%s", s.wanted.url(), state, s.budgetAdvice()+s.notes()+s.warnings)
 	return err
 }

@@ -1,0 +1,31 @@
+exec &>"$SCRATCH/accounts.out"
+# has MACHINE VARIABLE=VALUE... expects exactly these settings for accounts, in alphabetical order.
+has() {
+	local settings
+	settings=$(sed -nE 's/^DEMSD_(NO_|SIGN_IN_)/\1/p' "$SCRATCH/$1/etc/dems/frontend.conf" | sort | xargs)
+	test "$settings" = "${*:2}"
+}
+turn_on_mail() { ssh "root@$1" demsd setup --smtp "$SMTP" --mail-from tickets@example.org; }
+
+# A new server gets its budget together with its mail server, and loses both together.
+has first NO_PAID_HOLDS=true
+prints '4000 .*quota' turn_on_mail first
+has first NO_PAID_HOLDS=true SIGN_IN_BUDGET=4000
+ssh root@first demsd setup --smtp ''
+has first NO_PAID_HOLDS=true
+ssh root@first demsd setup --no-account-limits
+has first NO_ACCOUNT_LIMITS=true NO_PAID_HOLDS=true
+
+# A server that sends mail without the two defaults stays that way, and so does one that joins it.
+turn_on_mail first
+sed -i -E '/NO_PAID_HOLDS|SIGN_IN_BUDGET/d' "$SCRATCH/first/etc/dems/frontend.conf"
+ssh root@first demsd setup --city BRS=Bristol --zone Europe/London
+has first NO_ACCOUNT_LIMITS=true
+ssh root@first demsd invite | ssh root@second demsd join
+turn_on_mail second
+has second NO_ACCOUNT_LIMITS=true
+
+# The advice for the other servers can be typed as it is.
+prints 'Also run demsd setup .* --no-account-limits=false --no-paid-holds=true' \
+	ssh root@second demsd setup --no-paid-holds --no-account-limits=false
+sells_on second
