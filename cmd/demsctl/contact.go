@@ -205,16 +205,26 @@ func contactEraseCommand(p *cli.Program) *cobra.Command {
 		Short: "Erase a customer's name and email address",
 		Long: `Erase a contact from every response and every later backup. The customer's tickets stay valid, but
 news about them will not arrive, and the customer can no longer sign in by email to see them. In a
-terminal, the command asks for confirmation.`,
+terminal, the command asks for confirmation.
+
+The command warns if the customer has waiting-list entries, holds or bookings, but does not end them.`,
 		Example: "  demsctl --user TORM2345 contact erase TORC:48213",
 	}
 	yes := command.Flags().Bool("yes", false, "do not ask for confirmation")
 
 	return forContact(p, command, func(ctx context.Context, api *client.Client, customer dems.UserID) error {
+		leftovers := leftoverWarnings(ctx, api, customer) // an erased account could no longer read its schedule
+		noteLeftovers := func() {
+			for _, leftover := range leftovers {
+				p.Note("warning: " + leftover)
+			}
+		}
+
 		asks := !*yes && cli.IsTerminal(p.Stdin)
 		if asks {
 			found, err := api.GetContact(ctx, customer)
 			if err == nil {
+				noteLeftovers()
 				err = p.Confirm(ctx, fmt.Sprintf("The customer's %s.\nErase %s?", warning, cli.Mailbox(found.Name, found.Email)))
 			}
 			if err != nil {
@@ -225,9 +235,43 @@ terminal, the command asks for confirmation.`,
 		result, err := api.EraseContact(ctx, customer)
 		if err = emitContactResult(p, result, err); err == nil && !asks {
 			p.Note("the customer's " + warning)
+			noteLeftovers()
 		}
 		return err
 	})
+}
+
+// leftoverWarnings says what customer keeps after an erasure. A failed read is only a warning, too, because it must not
+// prevent the erasure.
+func leftoverWarnings(ctx context.Context, api *client.Client, customer dems.UserID) (warnings []string) {
+	listCommand := "demsctl schedule --customer " + customer.String()
+	var waits, holds, bookings int
+	for after, hasMore := "", true; hasMore; {
+		page, err := api.BrowseSchedule(ctx, customer, after, dems.MaxPage)
+		if err != nil {
+			return []string{"could not check for waiting-list entries and bookings; to see them, run " + listCommand}
+		}
+		waits += len(page.Waits)
+		holds += len(page.Holds)
+		bookings += len(page.Bookings)
+		after = page.Next
+		hasMore = after != ""
+	}
+
+	if waits > 0 {
+		warnings = append(warnings, fmt.Sprintf("the customer is on %s, and can get seats without being told; "+
+			"to prevent that, use demsctl waitlist leave", cli.Count(waits, "waiting list")))
+	}
+	if holds > 0 {
+		warnings = append(warnings, fmt.Sprintf("the customer has %s; to free the seats, use demsctl release", cli.Count(holds, "hold")))
+	}
+	if bookings > 0 {
+		warnings = append(warnings, fmt.Sprintf("the customer has %s; to free the seats, use demsctl cancel", cli.Count(bookings, "booking")))
+	}
+	if last := len(warnings) - 1; last >= 0 {
+		warnings[last] += "; to list the events, run " + listCommand
+	}
+	return warnings
 }
 
 func contactFindCommand(p *cli.Program) *cobra.Command {
