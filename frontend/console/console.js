@@ -1,5 +1,6 @@
 // The frame of the console: which view is shown, and to whom.
 
+import './common/commitments.js'; // staff.js and account.js would otherwise share a file, which doors don't store
 import {Credentials, bearer, signOuts} from './common/credentials.js';
 import {linkedEvent} from './visitor/eventlink.js';
 import {EventsView} from './visitor/events.js';
@@ -14,6 +15,7 @@ import {loaded} from './common/parts.js';
 import {finishSignIn} from './common/provider.js';
 import {Session} from './common/session.js';
 import {device, doorsKey, tab} from './common/storage.js';
+import {forgetExpiredLinks} from './visitor/usedlinks.js';
 import visitorStyles from './visitor.css';
 import {WhoView} from './who.js';
 
@@ -281,6 +283,7 @@ document.querySelector('.skip')?.addEventListener('click', (event) => {
   main.focus();
 });
 
+forgetExpiredLinks();
 const grant = await finishSignIn().catch(asFailure);
 if (grant instanceof Failure) {
   enter(Credentials.stored(), grant.message);

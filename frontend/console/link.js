@@ -9,6 +9,7 @@ import {Load, always} from './common/load.js';
 import {html} from './common/markup.js';
 import {loaded, note} from './common/parts.js';
 import {tab} from './common/storage.js';
+import {noteUse, wasSignedOut} from './visitor/usedlinks.js';
 import {stayField} from './who.js';
 
 const prefix = '#token=';
@@ -28,6 +29,7 @@ export function takeToken() {
 export function takeEmailLink() {
   const [, secret] = /^#sign-in(?:=|%3D)([\w-]+)/i.exec(location.hash) ?? [];
   if (secret) {
+    noteUse(secret, wasSignedOut(secret));
     tab.set(emailLinkKey, secret);
     history.replaceState(null, '', `${location.pathname}#who`);
   }

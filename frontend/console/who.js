@@ -11,6 +11,7 @@ import {changed, html} from './common/markup.js';
 import {choices, loaded, note, signOutQuestion} from './common/parts.js';
 import {beginSignIn} from './common/provider.js';
 import {tab} from './common/storage.js';
+import {endUsedLinks} from './visitor/usedlinks.js';
 
 /** @type {Record<string, string>} default names for doors and shops, which have no short IDs */
 const sampleNames = {D: 'gate-1', S: 'webshop'};
@@ -83,10 +84,13 @@ export class WhoView {
 
   start() {
     this.#risks = '';
+    this.#guestForms?.profile.close();
   }
 
   #signOut(reason = '') {
     dispatchEvent(new Event('signout')); // a door deletes its lists
+    endUsedLinks();
+    tab.set(emailLinkKey, undefined);
     if (this.session.user) {
       signOuts.postMessage(this.session.user);
     }

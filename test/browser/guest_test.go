@@ -4,6 +4,8 @@ package browser
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -20,6 +22,52 @@ type guestSite struct {
 	browser   context.Context
 	url       string
 	delivered func() []testmail.Message // all messages so far, oldest first
+	manager   *harness.UserClient
+}
+
+// startGuestSite starts a server whose front end has flags, and a browser.
+func startGuestSite(t *testing.T, flags ...string) guestSite {
+	t.Helper()
+	server := testmail.Start(t, testmail.Config{})
+	c := harness.StartForGuests(t, 1, server, flags...)
+	return guestSite{t: t, browser: startBrowser(t), url: c.URL, delivered: server.Messages, manager: c.NewUserClient(clerk, 1)}
+}
+
+// in returns the site for use in the subtest t.
+func (s guestSite) in(t *testing.T) guestSite {
+	s.t = t
+	return s
+}
+
+// manage sends a manager's request, which must succeed, and returns the response.
+func (s guestSite) manage(method, path, body string) string {
+	s.t.Helper()
+	request, err := http.NewRequestWithContext(s.t.Context(), method, s.url+path, strings.NewReader(body))
+	harness.MustSucceed(s.t, err)
+	request.Header.Set("Authorization", "Bearer "+s.manager.Token)
+	request.Header.Set("Content-Type", "application/json")
+	response, err := s.manager.Client.Do(request)
+	harness.MustSucceed(s.t, err)
+	defer response.Body.Close()
+
+	answer, err := io.ReadAll(response.Body)
+	harness.MustSucceed(s.t, err)
+	if response.StatusCode >= 300 {
+		s.t.Fatalf("%s %s: %s", method, path, answer)
+	}
+	return string(answer)
+}
+
+// signInAs gives the customer TORC:name an account, and signs in to it on a new phone.
+func (s guestSite) signInAs(name string) *window {
+	s.t.Helper()
+	address := name + "@example.org"
+	s.manage(http.MethodPut, "/v1/customers/TORC:"+name+"/contact", fmt.Sprintf(`{"name":%q,"email":%q,"signIn":true}`, name, address))
+	w := s.openPhone(s.url + "/#who")
+	code, _ := s.askForCode(w, address)
+	w.submitField("#code", code)
+	w.showsIn(accountLink, name)
+	return w
 }
 
 // openPhone opens link on a new phone.
@@ -73,15 +121,8 @@ const (
 // TestGuestsSignInByEmail follows several guests who begin as strangers, which means without an account.
 func TestGuestsSignInByEmail(t *testing.T) {
 	t.Parallel()
-	server := testmail.Start(t, testmail.Config{})
-	c := harness.StartForGuests(t, 1, server, "--site-name", "Harbour Seminars")
-	s := guestSite{t: t, browser: startBrowser(t), url: c.URL, delivered: server.Messages}
-	manager := c.NewUserClient("TORM0001", 1)
-	put := func(path, body string) {
-		if status := manager.Ask(t.Context(), http.MethodPut, c.URL+path, body); status != http.StatusCreated {
-			t.Fatalf("PUT %s: status %d", path, status)
-		}
-	}
+	s := startGuestSite(t, "--site-name", "Harbour Seminars")
+	put := func(path, body string) { s.manage(http.MethodPut, path, body) }
 	put("/v1/plans/TOR:hall", `{"rows":[{"section":"Stalls","row":"A","places":"1-6"}]}`)
 	put("/v1/events/seminar/TOR:pottery", `{"title":"Pottery","date":"2093-06-12","startTime":"19:30","capacity":1}`)
 	put("/v1/events/seminar/TOR:sky", `{"title":"Night Sky","date":"2093-06-13","startTime":"19:30","plan":"TOR:hall","seatsPerCustomer":4}`)
@@ -188,7 +229,7 @@ func guestReturnsOnAnotherPhone(s guestSite) *window {
 	w.submitField("#code", code)
 	w.has(2, "[data-do=useAccount]")
 	w.auditGuestScreen("10-accounts")
-	w.click("Zoë <b>Côté</b>")
+	w.clickOn(`[data-do=useAccount]:not([value="TORC:brother"])`)
 	w.showsIn(".bookings", "Pottery")
 
 	w.reopen(s.url + "/")

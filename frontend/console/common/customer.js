@@ -1,6 +1,6 @@
 // Reading a field in which staff name a customer. From level 10 on, names are spelled only to find older IDs.
 
-import {codeLength, completeUserID, isOwn, nameIn, patterns} from './ids.js';
+import {codeLength, completeUserID, isOwn, nameIn, patterns, shortHash} from './ids.js';
 
 /** @type {Record<string, string>} ASCII for the Latin letters that are not just an accented A to Z */
 const spellings = {
@@ -39,8 +39,7 @@ function shortened(name) {
     return name;
   }
 
-  const hash = [...name].reduce((sum, letter) => Math.imul(sum ^ letter.charCodeAt(0), 0x01000193) >>> 0, 0x811c9dc5);
-  return `${name.slice(0, longestName - 8)}.${hash.toString(36)}`;
+  return `${name.slice(0, longestName - 8)}.${shortHash(name).toString(36)}`;
 }
 
 /**

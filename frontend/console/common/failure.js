@@ -20,12 +20,12 @@ export class Failure extends Error {
 
   /** isOutage reports whether the fault is not the request's, so that it may succeed later. */
   get isOutage() {
-    return this.status < 400 || this.status >= 500 || this.status === 408 || this.status === 429;
+    return this.status < 400 || this.status >= 500 || this.status === 408 || this.isBusy;
   }
 
-  /** isBusy reports whether the server has asked for fewer requests. */
+  /** isBusy reports whether the server has asked for fewer requests. No retry outlasts an account's daily limit. */
   get isBusy() {
-    return this.status === 429 || this.status === 503;
+    return (this.status === 429 && this.code !== 'account_limit') || this.status === 503;
   }
 
   /**

@@ -128,3 +128,11 @@ export function beforeTicketCode(text) {
   const found = asPrinted.exec(text) ?? (hasMixedWord ? inFours.exec(text) : null);
   return found ? text.slice(0, found.index + found[0].length) : text;
 }
+
+/**
+ * shortHash returns the 32-bit FNV-1a hash of text. Stored IDs contain it, so it must not change.
+ * @param {string} text
+ */
+export function shortHash(text) {
+  return [...text].reduce((sum, letter) => Math.imul(sum ^ letter.charCodeAt(0), 0x01000193) >>> 0, 0x811c9dc5);
+}

@@ -10,6 +10,8 @@ import {html} from './markup.js';
  * @type {Record<string, string>}
  */
 const reasons = {
+  account_limit: 'You have reached the daily limit for bookings and ticket changes. Try again tomorrow, or ask the ' +
+    'organiser. You can still cancel.',
   already_checked_in: 'A ticket in this booking has been checked in, so only a manager can change the booking.',
   already_held: 'A seat is already on hold for this event. Book it or release it.',
   already_waiting: 'You can join a waiting list only once. To ask for other seats, leave it and join again.',
@@ -34,14 +36,15 @@ const reasons = {
 
 /**
  * note says what has happened, and offers ways to continue.
- * @param {{key: string, title: string, text?: unknown, refused?: boolean, blocks?: boolean,
+ * @param {{key: string, title: string, text?: unknown, details?: unknown, refused?: boolean, blocks?: boolean,
  *   buttons?: unknown}} parts
  */
-export function note({key, title, text, refused, blocks, buttons}) {
+export function note({key, title, text, details, refused, blocks, buttons}) {
   return html`
     <div class="note ${refused && 'no'}${blocks && 'blocks'}" data-key="note ${key}"
       role="${refused ? 'alert' : 'status'}">
       <p><b>${title}</b>${text}</p>
+      ${details && html`<div class="details" data-key="details">${details}</div>`}
       ${buttons && html`<p class="do">${buttons}</p>`}
     </div>`;
 }

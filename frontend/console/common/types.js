@@ -126,6 +126,7 @@
  * @property {boolean} [emailSignIn]
  * @property {string} [privacyURL]
  * @property {boolean} [account] the user has signed in by email
+ * @property {boolean} [noPaidHolds] the user may neither hold seats of a paid event nor join its waiting list
  * @property {{city: string, name: string}[]} [cities] for an anonymous visitor, who may not read the registry
  */
 

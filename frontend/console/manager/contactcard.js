@@ -1,5 +1,7 @@
 // The part of a guest's panel in which a manager sees, edits and erases the name and address. It needs level 10.
 
+import {Commitments} from '../common/commitments.js';
+import {Failure, asFailure} from '../common/failure.js';
 import {undeliverableTag} from '../common/guestline.js';
 import {customerPath} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
@@ -9,30 +11,51 @@ import {blockedIf, note} from '../common/parts.js';
 
 /** @typedef {import('../common/addressbook.js').Contact} Contact */
 
+/**
+ * @typedef {object} Step What the manager has opened. The kind cancel follows the unticking of "May sign in".
+ * @property {'edit' | 'erase' | 'cancel'} kind
+ * @property {string} customer
+ * @property {number} [revision] of the contact that the manager has seen
+ * @property {Commitments} commitments loaded unless the kind is edit
+ * @property {boolean} [cancelsSeats] the manager's choice for an erasure
+ */
+
 export class ContactCard {
-  /** @type {{kind: 'edit' | 'erase', customer: string, revision?: number} | undefined} what the manager has opened */
+  /** @type {Step | undefined} */
   #step = undefined;
   #isOvertaken = false;
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
-    contactStep: ({value: kind}) => {
-      this.#step = {kind, customer: this.panel.customer, revision: this.#contact?.revision};
-      this.#isOvertaken = false;
-    },
+    contactStep: ({value: kind}) => this.#open(kind, this.panel.customer),
+    cancelsSeats: (input) => Object.assign(this.#step ?? {}, {cancelsSeats: input.checked}),
     keepContact: () => {
-      const opener = `[data-do=contactStep][value=${this.#step?.kind}]`;
+      const opener = `[data-do=contactStep][value=${this.#step?.kind === 'erase' ? 'erase' : 'edit'}]`;
       this.close();
       focusOn(opener);
     },
     saveContact: ({elements: {contactName, contactEmail, signIn}}) => {
       const email = contactEmail.value.trim();
       const body = {name: contactName.value, email, signIn: signIn.checked && email !== ''};
-      return this.#send({what: 'Saving the contact details', method: 'PUT', body}, {title: 'Contact details saved.'});
+      const next = this.#contact?.signIn && !signIn.checked ? 'cancel' : undefined;
+      const done = {title: 'Contact details saved.'};
+      return this.#send({what: 'Saving the contact details', method: 'PUT', body}, done, next);
     },
     eraseContact: () => {
-      const done = {title: 'Contact details erased.', text: 'Any tickets are still valid.'};
-      return this.#send({what: 'Erasing the contact details', method: 'DELETE'}, done);
+      const step = /** @type {Step} */ (this.#step);
+      const text = 'Any remaining tickets are still valid. Other contacts may have the same address.';
+      const request = {what: 'Erasing the contact details', method: 'DELETE', check: () => this.#prepareErasure(step)};
+      return this.#send(request, {title: 'Contact details erased.', text});
+    },
+    cancelCommitments: async () => {
+      const step = this.#step;
+      this.panel.view.action.moveOn();
+      const isDone = await step?.commitments.end(true);
+      await this.panel.schedule.refresh();
+      if (isDone && step === this.#step) {
+        this.close();
+        focusOn('.city .side h2');
+      }
     },
   };
 
@@ -52,11 +75,49 @@ export class ContactCard {
   }
 
   /**
-   * send changes only the revision that the manager has seen, so an open form can't bring an erased contact back.
-   * @param {{what: string, method: string, body?: object}} request
-   * @param {import('../common/action.js').Words} words
+   * @param {Step['kind']} kind
+   * @param {string} customer
    */
-  async #send(request, words) {
+  async #open(kind, customer) {
+    const revision = this.#contact?.revision;
+    const commitments = new Commitments(this.panel.view.session, customer);
+    if (kind !== 'edit') {
+      await commitments.load();
+    }
+
+    const isPointless = kind === 'cancel' && commitments.areNone;
+    if (customer === this.panel.customer && !isPointless) {
+      this.#step = {kind, customer, revision, commitments};
+      this.#isOvertaken = false;
+    }
+  }
+
+  /**
+   * prepareErasure ends the waiting-list entries, because nobody could tell an erased guest of a seat. It reports
+   * whether the erasure is to be sent.
+   * @param {Step} step
+   */
+  async #prepareErasure({customer, revision, commitments, cancelsSeats = false}) {
+    const stored = await this.panel.view.session.api.get(`${customerPath(customer)}/contact`).catch(asFailure);
+    if (stored instanceof Failure && stored.code !== 'contact_not_found') {
+      throw stored;
+    }
+    if (stored.revision !== revision) {
+      return true; // the erasure will be rejected, so the guest must lose nothing
+    }
+
+    const isDone = await commitments.end(cancelsSeats);
+    await this.panel.schedule.refresh();
+    return isDone;
+  }
+
+  /**
+   * send changes only the revision that the manager has seen, so an open form can't bring an erased contact back.
+   * @param {{what: string, method: string, body?: object, check?: () => Promise<boolean>}} request
+   * @param {import('../common/action.js').Words} words
+   * @param {Step['kind']} [next] opens once the request has succeeded
+   */
+  async #send(request, words, next) {
     const {view, customer} = this.panel;
     const revision = this.#step?.revision;
     const catchUp = () => {
@@ -69,7 +130,7 @@ export class ContactCard {
       path: `${customerPath(customer)}/contact`,
       headers: revision ? {'If-Match': `"${revision}"`} : {'If-None-Match': '*'},
       personal: request.body !== undefined,
-      done: () => catchUp().then(() => words),
+      done: () => catchUp().then(() => next && this.#open(next, customer)).then(() => words),
       refused: async ({code}) => {
         if (code === 'precondition_failed' || code === 'contact_not_found') {
           await catchUp();
@@ -84,7 +145,7 @@ export class ContactCard {
   render() {
     const {customer, view} = this.panel;
     const contact = this.#contact;
-    const kind = this.#step?.customer === customer && this.#step.kind;
+    const step = this.#step?.customer === customer ? this.#step : undefined;
     return view.session.addressBook.knows(customer) && html`
       <div class="contact" data-key="contact ${customer}">
         ${this.#isOvertaken && note({
@@ -93,8 +154,9 @@ export class ContactCard {
           text: 'Your change was not made. Review the details, then try again.',
           refused: true,
         })}
-        ${kind === 'edit' ? this.#form(contact) : this.#details(contact)}
-        ${kind === 'erase' && contact && this.#question(contact)}
+        ${step?.kind === 'edit' ? this.#form(contact) : this.#details(contact)}
+        ${step?.kind === 'erase' && contact && this.#question(contact, step)}
+        ${step?.kind === 'cancel' && this.#offerToCancel(step)}
       </div>`;
   }
 
@@ -139,21 +201,46 @@ export class ContactCard {
       </form>`;
   }
 
-  /** @param {Contact} contact */
-  #question({customerID, signIn}) {
+  /** @param {Step} step */
+  #offerToCancel({customer, commitments}) {
+    const blocked = blockedIf(commitments.busy || this.panel.view.action.busy);
+    return [commitments.renderProblem('Not everything has been cancelled.'), note({
+      key: 'cancel all',
+      title: `Also cancel the bookings, holds and waiting-list entries of ${whoIs(customer)}?`,
+      text: 'They can no longer sign in to do that themselves. This cannot be undone.',
+      details: commitments.renderAll(),
+      buttons: html`
+        <button class="main" data-do="cancelCommitments" ${blocked}>Yes, cancel them</button>
+        <button class="quiet" data-do="keepContact" ${blockedIf(commitments.busy)} autofocus>Keep them</button>`,
+    })];
+  }
+
+  /**
+   * @param {Contact} contact
+   * @param {Step} step
+   */
+  #question({customerID, email, signIn}, {commitments, cancelsSeats = false}) {
     const hasNameInID = guestName(customerID) && !customerID.includes(':walk-in-');
-    return note({
+    const {action} = this.panel.view;
+    return [commitments.renderProblem('The contact details have not been erased.'), note({
       key: 'erasure',
       title: `Erase the name and email address of ${whoIs(customerID)}?`,
       text: [
-        'Their tickets stay valid, but news about them won’t arrive, even if an event is postponed or cancelled. ',
+        'Their tickets stay valid unless you cancel them, but news about them won’t arrive, even if an event is ',
+        'postponed or cancelled. ',
         signIn && 'They can no longer sign in to see their tickets. ',
         hasNameInID && `The customer ID ${customerID} cannot be erased. `,
         'This cannot be undone.',
       ],
+      details: html`
+        ${commitments.renderForErasure(cancelsSeats)}
+        <p data-key="records">
+          Other contacts may be the same person, and would still get email. Search for
+          <bdi>${email ?? 'the name'}</bdi> under “Find a guest”, and erase those too.
+        </p>`,
       buttons: html`
-        <button class="main" data-do="eraseContact" ${blockedIf(this.panel.view.action.busy)}>Yes, erase them</button>
-        <button class="quiet" data-do="keepContact" autofocus>Go back</button>`,
-    });
+        <button class="main" data-do="eraseContact" ${blockedIf(action.busy)}>Yes, erase them</button>
+        <button class="quiet" data-do="keepContact" ${blockedIf(commitments.busy)} autofocus>Go back</button>`,
+    })];
   }
 }

@@ -1,36 +1,54 @@
 // A guest's own name and address.
 
+import {Commitments} from '../common/commitments.js';
 import {Sender, nameField, privacyLink} from './guestform.js';
 import {customerPath} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
 
+/** otherRecords is shown to every guest. Saying whether there are any would reveal other customers' data. */
+const otherRecords = 'Other records may also have your address, for example from a guest list or the box office, and ' +
+  'you would still get email about their tickets. To have those erased too, ask the organiser.';
+
 /** Profile lets a guest change the name, and erase the contact. */
 export class Profile {
-  /** @type {'' | 'saved' | 'erasing'} erasing while the guest is asked to confirm that */
-  #state = '';
+  #isSaved = false;
+  /** @type {Commitments | undefined} while the guest is asked to confirm the erasure */
+  #commitments = undefined;
+  #cancelsSeats = false;
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     rename: async (form) => {
-      this.#state = '';
+      this.close();
       if (await this.sender.send('PUT', this.#path, {name: form.elements.name.value})) {
         await this.session.contact.refresh();
-        this.#state = 'saved';
+        this.#isSaved = true;
       }
     },
-    askToErase: () => {
-      this.#state = 'erasing';
+    askToErase: async () => {
+      const commitments = new Commitments(this.session, this.session.user);
+      await commitments.load();
+      this.close();
+      this.#commitments = commitments;
+    },
+    cancelsSeats: (input) => {
+      this.#cancelsSeats = input.checked;
     },
     keepContact: () => {
-      this.#state = '';
+      this.close();
       focusOn('[data-do=askToErase]');
     },
     erase: async () => {
+      if (!await this.#commitments?.end(this.#cancelsSeats)) {
+        return;
+      }
+
       const isErased = await this.sender.send('DELETE', this.#path);
       if (isErased || this.sender.failure?.code === 'contact_not_found') { // an earlier response may have been lost
-        this.signOut('Your name and email address have been erased. Your tickets are still valid.');
+        this.signOut('Your name and email address have been erased from this account. Any tickets that you have ' +
+          `kept are still valid. ${otherRecords}`);
       }
     },
   };
@@ -43,6 +61,19 @@ export class Profile {
     this.session = session;
     this.signOut = signOut;
     this.sender = new Sender(session.api);
+  }
+
+  /** close withdraws the question, unless the erasure is under way. */
+  close() {
+    this.#isSaved = false;
+    if (!this.#isBusy) {
+      this.#commitments = undefined;
+      this.#cancelsSeats = false;
+    }
+  }
+
+  get #isBusy() {
+    return this.sender.busy || Boolean(this.#commitments?.busy);
   }
 
   get #path() {
@@ -58,25 +89,28 @@ export class Profile {
             <p>Tickets and news about them go to <b><bdi>${email}</bdi></b>. ${privacyLink(this.session)}</p>
             ${nameField(name, false)}
             <p class="row">
-              <button class="main" ${blockedIf(this.sender.busy)}>Save the name</button>
-              <span role="status">${this.#state === 'saved' && 'Saved.'}</span>
+              <button class="main" ${blockedIf(this.#isBusy)}>Save the name</button>
+              <span role="status">${this.#isSaved && 'Saved.'}</span>
             </p>
           </form>`)}
         ${this.sender.render()}
-        ${this.#state === 'erasing' ? this.#question() :
+        ${this.#commitments?.renderProblem('Your details have not been erased.')}
+        ${this.#commitments ? this.#question(this.#commitments) :
           html`<p data-key="erase"><button data-do="askToErase">Erase my details</button></p>`}
       </section>`;
   }
 
-  #question() {
+  /** @param {Commitments} commitments */
+  #question(commitments) {
     return note({
       key: 'erase',
       title: 'Erase your name and email address?',
-      text: 'Your tickets stay valid, but news about them won’t arrive, even if an event is cancelled. You will no ' +
-        'longer be able to see or cancel them here, so save or print them first.',
+      text: 'Your tickets stay valid unless you cancel them, but news about them won’t arrive, even if an event is ' +
+        'cancelled. You will no longer be able to see or cancel them here, so save or print them first.',
+      details: html`${commitments.renderForErasure(this.#cancelsSeats)}<p data-key="records">${otherRecords}</p>`,
       buttons: html`
-        <button class="main" data-do="erase" ${blockedIf(this.sender.busy)}>Yes, erase them</button>
-        <button class="quiet" data-do="keepContact" autofocus>Keep my details</button>`,
+        <button class="main" data-do="erase" ${blockedIf(this.#isBusy)}>Yes, erase them</button>
+        <button class="quiet" data-do="keepContact" ${blockedIf(this.#isBusy)} autofocus>Keep my details</button>`,
     });
   }
 }

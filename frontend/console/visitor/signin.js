@@ -1,21 +1,21 @@
 // Signing in with a code or a link that comes by email.
 
+import {accountLabels} from './accountlabels.js';
 import {Api} from '../common/api.js';
-import {Credentials, bearer} from '../common/credentials.js';
+import {Credentials, bearer, signOuts} from '../common/credentials.js';
 import {linkTo} from './eventlink.js';
+import {Failure} from '../common/failure.js';
 import {Sender, nameField, privacyLink} from './guestform.js';
 import {cityOf} from '../common/ids.js';
 import {emailLinkKey, intentKey, wishKey} from './intent.js';
 import {changed, html} from '../common/markup.js';
-import {blockedIf} from '../common/parts.js';
+import {blockedIf, note} from '../common/parts.js';
 import {device, tab} from '../common/storage.js';
+import {allowAgain, linkLifetime, noteUse, wasSignedOut} from './usedlinks.js';
 import {keyOf} from '../common/words.js';
 
 /** sharedIntentKey has a copy of the visitor's choice for the link, which opens in another tab. */
 const sharedIntentKey = `${intentKey} ${location.pathname}`;
-
-/** intentLifetime is for how many milliseconds that copy counts. The link expires by then. */
-const intentLifetime = 35 * 60_000;
 
 /** @typedef {import('./intent.js').Intent} Intent */
 
@@ -35,7 +35,7 @@ const intentLifetime = 35 * 60_000;
  *     step      asks for                 next
  *     address   the address              code
  *     code      the code                 name, accounts or the session
- *     link      nothing                  name, accounts, confirm, or address if the link is not valid
+ *     link      nothing                  name, accounts, confirm, or address if the link is not valid or was signed out
  *     name      a new guest's name       the session
  *     accounts  one of several accounts  the session
  *     confirm   consent                  the session; anybody can send a link for their own account
@@ -43,12 +43,14 @@ const intentLifetime = 35 * 60_000;
 export class SignIn {
   /** sentTo is the address that is waiting for its code. It survives a reload while the guest is in the mail app. */
   sentTo = '';
+  /** mayNotArrive is true if the server has warned that its budget of messages may be spent. */
+  mayNotArrive = false;
   /** @type {'address' | 'code' | 'link' | 'name' | 'accounts' | 'confirm'} */
   #step = 'address';
   #email = '';
   /** @type {{email?: string, code?: string, link?: string}} */
   #proof = {};
-  /** @type {{customerID: string, name?: string}[]} */
+  /** @type {import('./accountlabels.js').Account[]} */
   #accounts = [];
   /** @type {Granted | undefined} */
   #granted = undefined;
@@ -69,7 +71,7 @@ export class SignIn {
       return this.#exchange({name: form.elements.name.value, city: event && cityOf(event.eventID)});
     },
     useAccount: (button) => this.#exchange({customerID: button.value}),
-    acceptLink: () => this.#granted && this.#finish(this.#granted),
+    acceptLink: () => this.#isSignedOut ? this.#refuse() : this.#granted && this.#finish(this.#granted),
     stay: (input) => {
       this.#stays = input.checked;
     },
@@ -89,7 +91,8 @@ export class SignIn {
     this.session = session;
     this.enter = enter;
     this.sender = new Sender(new Api(new Credentials(), session.api.ended, () => {})); // a wrong code signs nobody out
-    session.keep('sign-in', this, ['sentTo']);
+    session.keep('sign-in', this, ['sentTo', 'mayNotArrive']);
+    signOuts.addEventListener('message', () => this.#forgetGuest(), {signal: session.api.ended});
     if (this.sentTo) {
       this.#email = this.sentTo;
       this.#step = 'code';
@@ -99,6 +102,34 @@ export class SignIn {
   /** @returns {Intent | undefined} */
   get #intent() {
     return tab.get(intentKey);
+  }
+
+  /** @returns {boolean} whether the guest has signed out of this browser since the proof was used */
+  get #isSignedOut() {
+    const {link, email = ''} = this.#proof;
+    return link ? wasSignedOut(link) : this.#step !== 'code' && wasSignedOut(email);
+  }
+
+  /** forgetGuest clears what the next user of the browser must not find, also after a sign-out in another tab. */
+  #forgetGuest() {
+    tab.set(emailLinkKey, undefined);
+    this.sentTo = '';
+    this.#email = '';
+    this.#proof = {};
+    this.#accounts = [];
+    this.#granted = undefined;
+    this.#step = 'address';
+    changed();
+  }
+
+  /** refuse asks for a new message in place of a proof from before a sign-out. */
+  #refuse() {
+    if (this.#proof.link) {
+      noteUse(this.#proof.link, true); // it stays ended when a new request frees its address
+    }
+    this.sender.failure = new Failure(
+      'This link no longer works in this browser, because you have signed out. Ask for a new code here.', 403);
+    this.#forgetGuest();
   }
 
   /**
@@ -116,7 +147,10 @@ export class SignIn {
     const intent = this.#intent;
     this.#email = email;
     this.#isResent = false;
-    if (await this.sender.send('POST', '/v1/sign-ins', {email, ...intent?.event})) {
+    const accepted = await this.sender.send('POST', '/v1/sign-ins', {email, ...intent?.event});
+    if (accepted) {
+      allowAgain(email); // the new link must work
+      this.mayNotArrive = Boolean(accepted.warning);
       device.set(sharedIntentKey, intent && {intent, at: Date.now()});
       if (!this.session.role) { // for somebody who is signed in, only the link keeps this form open
         tab.set(emailLinkKey, undefined); // or a reload would reopen the expired link, instead of asking for the code
@@ -129,9 +163,25 @@ export class SignIn {
 
   /** @param {{name?: string, city?: string, customerID?: string}} choice */
   async #exchange(choice) {
+    if (this.#isSignedOut) {
+      this.#refuse();
+      return;
+    }
+
     const granted = await this.sender.send('POST', '/v1/account-tokens', {...this.#proof, ...choice});
+    if (this.#step === 'address') {
+      return; // another tab has signed out meanwhile
+    }
+
     const {code, problem = {}} = this.sender.failure ?? {};
-    if (granted && this.#step === 'link') {
+    const provenAddress = granted?.email ?? problem.email;
+    if (provenAddress && !this.#proof.link) {
+      noteUse(provenAddress);
+    }
+
+    if (provenAddress && wasSignedOut(provenAddress)) {
+      this.#refuse();
+    } else if (granted && this.#step === 'link') {
       this.#granted = granted;
       this.#email = granted.email;
       this.#step = 'confirm';
@@ -170,7 +220,7 @@ export class SignIn {
       return this.#intent;
     }
     const {intent, at} = device.get(sharedIntentKey) ?? {};
-    const isRecent = intent && Math.abs(Date.now() - at) < intentLifetime;
+    const isRecent = intent && Math.abs(Date.now() - at) < linkLifetime;
     return isRecent && keyOf(intent.event) === keyOf({eventType, eventID}) ? intent : undefined;
   }
 
@@ -228,7 +278,14 @@ export class SignIn {
   #codeForm() {
     return html`
       <form data-submit="useCode" data-key="code">
-        <h2>Check your email</h2>
+        <h2>${this.mayNotArrive ? 'Your code may not arrive' : 'Check your email'}</h2>
+        ${this.mayNotArrive && note({
+          key: 'budget',
+          title: 'Many people have asked to sign in today, so we may be unable to email you.',
+          text: 'If nothing arrives within a few minutes, ask the organiser to book for you, or try again later. ' +
+            'A code from the last 30 minutes still works.',
+          refused: true,
+        })}
         <p>Enter the code from our message to ${this.#address()}, or open its link. Both work for 30 minutes.</p>
         <div>
           <label class="lab" for="code">Code</label>
@@ -260,13 +317,10 @@ export class SignIn {
   }
 
   #accountsForm() {
-    const names = this.#accounts.map(({name}) => name || 'Guest without a name');
-    const buttons = this.#accounts.map(({customerID}, index) => {
-      const hasNamesake = names.filter((name) => name === names[index]).length > 1;
-      return html`
-        <p><button type="button" data-do="useAccount" value="${customerID}" ${blockedIf(this.sender.busy)}
-          ${index === 0 && html`autofocus`}><bdi>${names[index]}</bdi>${hasNamesake && ` (${index + 1})`}</button></p>`;
-    });
+    const buttons = accountLabels(this.session, this.#accounts).map(({number, name, facts}, index) => html`
+      <p><button type="button" data-do="useAccount" value="${this.#accounts[index].customerID}"
+        ${blockedIf(this.sender.busy)} ${index === 0 && html`autofocus`}
+        ><span>${number}<bdi>${name}</bdi>${facts && html` <small>${facts}</small>`}</span></button></p>`);
     return html`
       <form data-key="accounts">
         <h2>Who is signing in?</h2>

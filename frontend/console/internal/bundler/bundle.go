@@ -125,6 +125,9 @@ func describePage(metafile string) (values page, entryPoint string, err error) {
 			entryPoint = name
 		case path.Ext(name) == ".svg":
 			values.Icon = name
+		case file.EntryPoint == "":
+			// A door stores only the page's script and staff.js, so it could not start offline.
+			return page{}, "", fmt.Errorf("the lazy scripts would share %s; import its sources in console.js, too", name)
 		}
 	}
 

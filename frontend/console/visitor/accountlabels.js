@@ -1,0 +1,27 @@
+// The words by which a guest chooses among the accounts of one address.
+
+import {moment} from '../common/captions.js';
+import {count} from '../common/words.js';
+
+/** @typedef {{customerID: string, name?: string, city?: string, since?: string, bookings?: number}} Account */
+
+/**
+ * accountLabels returns a different label for each of accounts. An older front end sends only their names.
+ * @param {import('../common/session.js').Session} session
+ * @param {Account[]} accounts
+ */
+export function accountLabels(session, accounts) {
+  const labels = accounts.map(({name, city, since, bookings}) => {
+    const facts = [
+      city && !session.hasOneCity && session.cityName(city),
+      bookings !== undefined && count(bookings, 'booking'),
+      since && `updated ${moment(since)}`,
+    ];
+    return {name: name || 'Guest without a name', facts: facts.filter(Boolean).join(', ')};
+  });
+
+  // All labels get a number, because a name can look like another one with its number.
+  const readings = labels.map(({name, facts}) => (name + facts).normalize('NFKC').replace(/[\s\p{Cf}]/gu, ''));
+  const areDistinct = new Set(readings.map((reading) => reading.toLowerCase())).size === labels.length;
+  return labels.map((label, index) => ({...label, number: areDistinct ? '' : `${index + 1}. `}));
+}
