@@ -9,6 +9,8 @@ import {count, keyOf} from '../common/words.js';
 /** @typedef {import('./events.js').EventsView} EventsView */
 /** @typedef {import('../common/types.js').Listed} Listed */
 
+const askAboutWaiting = html`<span class="buying">Ask the box office about the waiting list</span>`;
+
 /**
  * @param {EventsView} view
  * @param {Listed} event
@@ -38,6 +40,9 @@ export function choicesFor(view, event) {
   }
 
   const hasSeat = Boolean(hold) || fits(event, view.seatsWanted);
+  if (!hasSeat && view.forbidsHolding(event)) {
+    return options(askAboutWaiting, !session.isStranger && button(view, event, 'next', 'Next available'));
+  }
   if (session.isStranger) {
     return forStranger(view, event, hasSeat);
   }
@@ -96,8 +101,7 @@ function forStranger(view, event, hasSeat) {
   }
   if (!hasSeat) {
     return view.mayWaitFor(event) && options(session.hasOpenSignIn ?
-      button(view, event, 'signIn', 'Sign in to join the waiting list') :
-      html`<span class="buying">Ask the box office about the waiting list</span>`);
+      button(view, event, 'signIn', 'Sign in to join the waiting list') : askAboutWaiting);
   }
   if (event.paid) {
     return options(howToBuy(session, event));

@@ -454,6 +454,14 @@ export class EventsView {
   }
 
   /**
+   * forbidsHolding reports whether the user may neither hold seats of an event nor join its waiting list.
+   * @param {Captioned} event
+   */
+  forbidsHolding(event) {
+    return this.session.identity.value?.noPaidHolds === true && this.needsShop(event);
+  }
+
+  /**
    * termsOf returns the terms of an event of which the customer has seats, as far as they are known.
    * @param {EventKey} event
    * @returns {Terms}
@@ -468,7 +476,7 @@ export class EventsView {
    */
   mayWaitFor(event) {
     const isOnSale = this.session.salesOf(event) === 'open'; // here, this applies to managers too
-    return Boolean(event.revision) && isOnSale && !this.swapping && !isPast(event);
+    return Boolean(event.revision) && isOnSale && !this.swapping && !isPast(event) && !this.forbidsHolding(event);
   }
 
   /**

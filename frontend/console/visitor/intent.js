@@ -63,6 +63,8 @@ async function carryOut(view, {event, parties, waits}) {
   view.askedAt = keyOf(event);
   if (view.bookingOf(event)) {
     view.tickets.open([keyOf(event)]); // the guest could not see these seats when choosing, so none are added
+  } else if (waits && view.forbidsHolding(view.listed(event) ?? event)) {
+    return; // the event's row says whom to ask instead
   } else if (!view.claims.waitOn(event) && !view.claims.holdOn(event)) {
     await (waits ? view.claims.join(event, parties[0]) : view.book(event, parties));
   }

@@ -252,6 +252,7 @@ export class Order {
     const seats = seatsIn(holds);
     const blocked = blockedIf(view.action.busy);
     const isLate = view.claims.secondsLeft(holds[0]) < lateSeconds;
+    const mayExtend = isLate && !holds.some((hold) => view.forbidsHolding(hold));
     const book = holds.some((hold) => view.needsShop(hold)) ?
       html`<span>Remove the paid events from the order to book the rest.</span>` :
       html`<button class="main" data-key="book" data-do="confirmOrder" ${blocked}>Book ${aSeat(seats)}</button>`;
@@ -271,7 +272,7 @@ export class Order {
         </p>
         <p class="row">
           ${book}
-          ${isLate && html`<button data-key="extend" data-do="extend" ${blocked}>Extend the hold</button>`}
+          ${mayExtend && html`<button data-key="extend" data-do="extend" ${blocked}>Extend the hold</button>`}
           <button class="quiet" data-key="drop" data-do="dropOrder" ${blocked}>Release the order</button>
         </p>
         ${view.question.render('order')}
@@ -301,7 +302,7 @@ export class Order {
         ${hold.ticketTypes && html`<p data-key="types">${typeWords(hold)}</p>`}
         ${view.needsShop(hold) && html`<p data-key="paid">${howToBuy(view.session, hold)}</p>`}
         <p class="steps" data-key="steps">
-          <span>${seats === 1 && hasAll ? party : steps}</span>
+          <span>${(seats === 1 && hasAll) || view.forbidsHolding(hold) ? party : steps}</span>
           <button class="quiet" data-do="removeItem" value="${itemKey(hold)}" aria-label="Remove ${label}"
             ${blockedIf(view.action.busy)}>Remove</button>
         </p>
