@@ -387,6 +387,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"contacts: long list", testPageNamesLongList},
 		{"long name", testPageSellsToLongName},
 		{"names read back", testPageReadsNamesBack},
+		{"guarded names", testPageGuardsNames},
 		{"printed guest list", testPagePrintsGuestList},
 		{"remembered ticket types", testPageRemembersTypes},
 		{"evening", testPageInTheEvening},

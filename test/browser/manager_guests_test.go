@@ -29,7 +29,7 @@ var (
 		{"Κωνσταντίνος", "Παπαδόπουλος", "kostas@example.org"},
 		{"芳", "王", "fang@example.org"},
 		{"ليلى", "حداد", "layla@example.org"},
-		{"=1+1", "<b>Bold</b>", "bold@example.org"},
+		{"=1+1;=2", "<b>Bold</b>", "bold@example.org"},
 	}
 	counterGuests = []person{{"Søren", "Aaberg", "soren@example.org"}, {"נועה", "כהן", ""}}
 )
@@ -51,7 +51,7 @@ func guestFile(guests []person) string {
 	var file strings.Builder
 	file.WriteString("\ufeffFirst Name;Last Name;E-mail\r\n")
 	for _, guest := range guests {
-		fmt.Fprintf(&file, "%s;%s ;%s\r\n", guest.first, guest.last, guest.email)
+		fmt.Fprintf(&file, "\"%s\";%s ;%s\r\n", guest.first, guest.last, guest.email)
 	}
 	return file.String() + ";;\r\n"
 }
@@ -194,7 +194,7 @@ func managerExportsNames(w *window, guests []person) {
 		got = append(got, fmt.Sprintln(cell("Name"), cell("Email"), cell("Checked in") != "☐"))
 	}
 	for _, guest := range guests {
-		asText := strings.Replace(guest.name(), "=", "'=", 1) // the apostrophe keeps a spreadsheet from running a formula
+		asText := strings.ReplaceAll(guest.name(), "=", "'=") // the apostrophes keep a spreadsheet from running a formula
 		want = append(want, fmt.Sprintln(asText, guest.email, guest.last == "Aaberg"))
 	}
 	slices.Sort(got)

@@ -70,7 +70,8 @@ export class Sheet {
     }
     const named = rows.map((row) => {
       const contact = contacts.get(row[column]);
-      return [...row, contact ? contact.name ?? '' : guestName(row[column]), contact?.email ?? ''];
+      const guest = contact ? contact.name ?? '' : guestName(row[column]);
+      return [...row, guardInside(guest), guardInside(contact?.email ?? '')];
     });
     download(name, csvFile([[...header, 'Name', 'Email'], ...named]));
   }
@@ -132,7 +133,16 @@ export function csvFile(rows) {
 }
 
 /**
- * csvCell keeps a text from becoming a formula, also in a spreadsheet that trims cells or splits at semicolons.
+ * guardInside adds an apostrophe wherever a part of a name or an address could become a formula, as in "a;=1+1;b" if a
+ * spreadsheet splits at semicolons. An import removes them, so they must be those of internal/importing/sheet/guard.go.
+ * @param {string} text
+ */
+export function guardInside(text) {
+  return text.replace(/((?:^[\p{Zs}\p{Cf}"]|[,;\t\r\n])[\p{Zs}\p{Cf}"']*)([=+\-@])/gu, "$1'$2");
+}
+
+/**
+ * csvCell keeps a text from becoming a formula, also in a spreadsheet that trims cells.
  * @param {string} text
  */
 function csvCell(text) {

@@ -38,7 +38,10 @@ func (p *rowParser) readContact() {
 
 	// One column may have "Ann Lee <ann@example.org>" in some rows, and only a name or an address in others.
 	shown, address := splitMailbox(plainDigits(written))
-	if inName, found := splitMailbox(name); likeAddress.MatchString(found) {
+	if p.exportedNames >= 0 && isAddress(written) { // a stored address may have full-width letters
+		address = written
+	}
+	if inName, found := splitMailbox(name); likeAddress.MatchString(found) && !p.isExportedName(nameAt) {
 		name = inName
 		if address == "" {
 			address, emailAt = found, nameAt
@@ -68,6 +71,11 @@ func (p *rowParser) readContact() {
 		p.failContact(emailAt, cause(err)+" Correct it, or empty the cell.")
 	}
 	guest.AddressIsInID = p.isPerson(emailAt) && !guest.KeepsID
+}
+
+func isAddress(text string) bool {
+	_, err := contact.ParseAddress(text)
+	return err == nil
 }
 
 // failContact adds a problem without the cell's value, because errors end up in logs.
@@ -101,7 +109,8 @@ func joinName(parts []string) string {
 	return oneLine(strings.Join(parts, " "))
 }
 
-// contactCell returns a cell in one line, without the invisible marks that address books put around copied text.
+// contactCell returns a cell without its guards. Unless it is an exported name, it is in one line, and without the
+// invisible marks that address books put around copied text.
 func (p *rowParser) contactCell(index int) string {
 	for _, fault := range p.record.Faults {
 		if fault.Index == index && !slices.Contains(p.index[:], index) { // checkFaults reports the others
@@ -110,8 +119,17 @@ func (p *rowParser) contactCell(index int) string {
 		}
 	}
 
+	// Inner guards are removed here, and not with the leading one, so that they don't change any generated ID.
+	text := p.cellAt(index)
+	if !p.unguarded {
+		text = unguardInside(text)
+	}
+	if p.isExportedName(index) {
+		return text
+	}
+
 	isMark := func(r rune) bool { return unicode.Is(unicode.Bidi_Control, r) }
-	text := strings.TrimFunc(oneLine(restoreWindows1252(p.cellAt(index))), isMark)
+	text = strings.TrimFunc(oneLine(restoreWindows1252(text)), isMark)
 	if valueOf(text) == "" && text != "Null" { // that is a surname; programs write NULL or null
 		return ""
 	}

@@ -119,11 +119,17 @@ func (l *layout) findContactColumns(options *Options) {
 
 	var open []int
 	for i, meaning := range l.meanings {
-		if l.profiles[i].filled > 0 && l.contacts.meaningOf(i) == "" && (meaning.column == colPerson || !l.isRead(i) || l.chosen[i] != nil) {
+		mayHaveValues := l.profiles[i].filled > 0 || options.Contacts && l.isExportedName(i) // filled skips names such as NA
+		if mayHaveValues && l.contacts.meaningOf(i) == "" && (meaning.column == colPerson || !l.isRead(i) || l.chosen[i] != nil) {
 			open = append(open, i)
 		}
 	}
 
+	// The searches below judge a column by its values, but a guest may call herself 42, or a@example.org.
+	if slices.Contains(open, l.exportedNames) && l.contacts.names == nil {
+		l.contacts.names = [][]int{{l.exportedNames}}
+		open = filter(open, func(i int) bool { return i != l.exportedNames })
+	}
 	if l.contacts.emails == nil {
 		l.contacts.emails = l.findEmails(open)
 	}
@@ -134,6 +140,23 @@ func (l *layout) findContactColumns(options *Options) {
 		}))
 	}
 }
+
+// consoleGuestColumns begin a guest list that the console has exported.
+var consoleGuestColumns = []string{"Customer", "Ticket"}
+
+// findExportedNames returns the column of names in a guest list from demsctl or the console, or -1.
+func (l *layout) findExportedNames() int {
+	if beginsWith(l.cells, guestColumns) || beginsWith(l.cells, consoleGuestColumns) {
+		if at := l.headed("name"); at >= 0 && l.headed(meaningEmail) == at+1 {
+			return at
+		}
+	}
+	return -1
+}
+
+// isExportedName reports whether the column at index has names as they were stored. None of them is a placeholder or an
+// address, even if it looks like one.
+func (l *layout) isExportedName(index int) bool { return index >= 0 && index == l.exportedNames }
 
 func (l *layout) findEmails(open []int) (found []int) {
 	hasAddresses := func(i int) bool { return l.profiles[i].mostly(likeAddress.MatchString) }

@@ -282,20 +282,6 @@ func (r *csvReader) value(row line, index int, _ column) (string, error) {
 
 func (r *csvReader) merged(line) []int { return nil }
 
-// unguard returns a text without the apostrophe that keeps a spreadsheet from computing it.
-func unguard(text string) string {
-	if rest, guarded := strings.CutPrefix(text, "'"); guarded && needsGuard(rest) {
-		return rest
-	}
-	return text
-}
-
-// needsGuard reports whether text is written to CSV with a leading apostrophe, so that a spreadsheet does not treat it
-// as a formula.
-func needsGuard(text string) bool {
-	return text != "" && strings.IndexByte("=+-@'", text[0]) >= 0
-}
-
 func plainLineEnds(text string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
 }

@@ -52,6 +52,7 @@ type table struct {
 	line
 	sheet     string
 	separator byte // 0 in a workbook
+	unguarded bool // it is in a workbook that DEMS wrote, so no apostrophe is a guard
 	rows      int
 	width     int       // of the widest row
 	overlong  int       // rows with cells beyond the header in which findSplit finds nothing
@@ -334,7 +335,7 @@ func (f *File) readSheet(book *workbook, sheet sheetPart, foreign bool) error {
 	reader, err := book.openSheet(sheet.part)
 	if err == nil {
 		defer reader.close()
-		err = f.readTable(reader, &table{sheet: name}, foreign)
+		err = f.readTable(reader, &table{sheet: name, unguarded: book.exact}, foreign)
 	}
 	if err != nil {
 		return fmt.Errorf("sheet %q: %w", name, err)

@@ -35,6 +35,8 @@ type layout struct {
 
 	contacts contactColumns // empty without Options.Contacts
 	personal []int          // the columns with names or addresses, even if they are not read
+	// exportedNames is the column of names if DEMS has exported this guest list, and otherwise -1.
+	exportedNames int
 
 	hinted [columnCount]when.Order // the date order in the heading, as in "Date (dd/mm/yyyy)"
 	inUTC  [columnCount]bool       // the heading says so
@@ -50,6 +52,7 @@ func newLayout(t *table, options *Options) *layout {
 		l.folded = append(l.folded, foldName(c.text))
 	}
 	l.opIndex = l.headed("op")
+	l.exportedNames = l.findExportedNames()
 	l.mapContactColumns(options)
 
 	isMappedPerson := func(h heading) bool { return h.column == colPerson && h.standing == mapped }

@@ -366,8 +366,8 @@ func writeCSVRow(w *bufio.Writer, separator byte, cells []string) error {
 	return w.WriteByte('\n')
 }
 
-// csvCell guards and quotes a text. It quotes more than encoding/csv does: a spreadsheet that splits
-// at semicolons would make a formula of the end of "a;=1+1", and import trims unquoted cells.
+// csvCell guards and quotes a text. It quotes more than encoding/csv does, because a spreadsheet may split at other
+// separators too, and import trims unquoted cells.
 func csvCell(text string) string {
 	if needsGuard(text) {
 		text = "'" + text

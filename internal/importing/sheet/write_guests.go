@@ -31,7 +31,11 @@ func WriteGuests(target io.Writer, format Format, event *dems.EventBody, guests 
 
 	ofEvent := eventCells(event)
 	for _, g := range guests {
-		if err := table.write(slices.Concat(ofEvent, seatCells(g.Seat), []string{g.Seat.TicketType, g.Name, g.Email})); err != nil {
+		name, email := g.Name, g.Email
+		if format != XLSX { // a workbook has cells of the type text
+			name, email = guardInside(name), guardInside(email)
+		}
+		if err := table.write(slices.Concat(ofEvent, seatCells(g.Seat), []string{g.Seat.TicketType, name, email})); err != nil {
 			return err
 		}
 	}

@@ -42,7 +42,8 @@ To load the data again, import seating plans first, then events, then bookings. 
 warns you about any bookings that the current booking rules would reject if you imported them.
 
 To stop spreadsheets from treating a CSV cell as a formula, an apostrophe is added before a leading
-=, +, -, @ or '. "demsctl import" removes it again.
+=, +, -, @ or '. In a guest list's names and addresses, one is also added before =, +, - or @ after
+a comma or semicolon. "demsctl import" removes these apostrophes again.
 
 If the exit status is not 0, the export is incomplete. If the front end's response was cut off, the
 output is either empty or ends with a line marked INCOMPLETE.
