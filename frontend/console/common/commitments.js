@@ -133,11 +133,13 @@ export class Commitments {
     return {path, label: `${labelOf(this.session, event)}: ${count(event.seats ?? 1, 'seat')} ${state}`};
   }
 
-  /**
-   * renderForErasure says what an erasure ends, and offers to cancel the seats. The view handles cancelsSeats.
-   * @param {boolean} cancelsSeats
-   */
-  renderForErasure(cancelsSeats) {
+  /** @returns {boolean} whether the user has accepted the offer of renderForErasure */
+  get isCancellingTicked() {
+    return document.querySelector('#cancelsSeats:checked') !== null;
+  }
+
+  /** renderForErasure says what an erasure ends, and offers to cancel the seats. */
+  renderForErasure() {
     return html`
       ${this.waits.length > 0 && html`
         <div data-key="waits">
@@ -147,8 +149,7 @@ export class Commitments {
       ${this.seats.length > 0 && html`
         <div data-key="seats">
           <label class="row tick">
-            <input type="checkbox" data-change="cancelsSeats" ${cancelsSeats && html`checked`}
-              ${this.busy && html`disabled`}>Also cancel these seats:
+            <input type="checkbox" id="cancelsSeats" ${this.busy && html`disabled`}>Also cancel these seats:
           </label>
           ${listOf(this.seats)}
         </div>`}

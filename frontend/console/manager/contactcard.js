@@ -17,7 +17,6 @@ import {blockedIf, note} from '../common/parts.js';
  * @property {string} customer
  * @property {number} [revision] of the contact that the manager has seen
  * @property {Commitments} commitments loaded unless the kind is edit
- * @property {boolean} [cancelsSeats] the manager's choice for an erasure
  */
 
 export class ContactCard {
@@ -28,7 +27,6 @@ export class ContactCard {
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     contactStep: ({value: kind}) => this.#open(kind, this.panel.customer),
-    cancelsSeats: (input) => Object.assign(this.#step ?? {}, {cancelsSeats: input.checked}),
     keepContact: () => {
       const opener = `[data-do=contactStep][value=${this.#step?.kind === 'erase' ? 'erase' : 'edit'}]`;
       this.close();
@@ -97,7 +95,8 @@ export class ContactCard {
    * whether the erasure is to be sent.
    * @param {Step} step
    */
-  async #prepareErasure({customer, revision, commitments, cancelsSeats = false}) {
+  async #prepareErasure({customer, revision, commitments}) {
+    const cancelsSeats = commitments.isCancellingTicked;
     const stored = await this.panel.view.session.api.get(`${customerPath(customer)}/contact`).catch(asFailure);
     if (stored instanceof Failure && stored.code !== 'contact_not_found') {
       throw stored;
@@ -162,6 +161,7 @@ export class ContactCard {
 
   /** @param {Contact} [contact] */
   #details(contact) {
+    const blocked = blockedIf(Boolean(this.#step?.commitments.busy)); // another step would hide a failure
     return html`
       ${contact && html`
         <p data-key="address"><bdi>${contact.email ?? 'No email address'}</bdi> ${undeliverableTag(contact)}</p>`}
@@ -169,8 +169,9 @@ export class ContactCard {
         <p class="small" data-key="advice">The mail server rejected this address. Ask the guest for the right one.</p>`}
       ${contact?.signIn && html`<p class="small soft" data-key="account">May sign in with this address.</p>`}
       <p class="do" data-key="do">
-        <button class="quiet" data-do="contactStep" value="edit">${contact ? 'Edit' : 'Add'} contact details</button>
-        ${contact && html`<button class="quiet" data-do="contactStep" value="erase">Erase…</button>`}
+        <button class="quiet" data-do="contactStep" value="edit" ${blocked}
+          >${contact ? 'Edit' : 'Add'} contact details</button>
+        ${contact && html`<button class="quiet" data-do="contactStep" value="erase" ${blocked}>Erase…</button>`}
       </p>`;
   }
 
@@ -219,7 +220,7 @@ export class ContactCard {
    * @param {Contact} contact
    * @param {Step} step
    */
-  #question({customerID, email, signIn}, {commitments, cancelsSeats = false}) {
+  #question({customerID, email, signIn}, {commitments}) {
     const hasNameInID = guestName(customerID) && !customerID.includes(':walk-in-');
     const {action} = this.panel.view;
     return [commitments.renderProblem('The contact details have not been erased.'), note({
@@ -233,7 +234,7 @@ export class ContactCard {
         'This cannot be undone.',
       ],
       details: html`
-        ${commitments.renderForErasure(cancelsSeats)}
+        ${commitments.renderForErasure()}
         <p data-key="records">
           Other contacts may be the same person, and would still get email. Search for
           <bdi>${email ?? 'the name'}</bdi> under “Find a guest”, and erase those too.

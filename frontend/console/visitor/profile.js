@@ -16,7 +16,6 @@ export class Profile {
   #isSaved = false;
   /** @type {Commitments | undefined} while the guest is asked to confirm the erasure */
   #commitments = undefined;
-  #cancelsSeats = false;
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -33,15 +32,12 @@ export class Profile {
       this.close();
       this.#commitments = commitments;
     },
-    cancelsSeats: (input) => {
-      this.#cancelsSeats = input.checked;
-    },
     keepContact: () => {
       this.close();
       focusOn('[data-do=askToErase]');
     },
     erase: async () => {
-      if (!await this.#commitments?.end(this.#cancelsSeats)) {
+      if (!await this.#commitments?.end(this.#commitments.isCancellingTicked)) {
         return;
       }
 
@@ -68,7 +64,6 @@ export class Profile {
     this.#isSaved = false;
     if (!this.#isBusy) {
       this.#commitments = undefined;
-      this.#cancelsSeats = false;
     }
   }
 
@@ -107,7 +102,7 @@ export class Profile {
       title: 'Erase your name and email address?',
       text: 'Your tickets stay valid unless you cancel them, but news about them won’t arrive, even if an event is ' +
         'cancelled. You will no longer be able to see or cancel them here, so save or print them first.',
-      details: html`${commitments.renderForErasure(this.#cancelsSeats)}<p data-key="records">${otherRecords}</p>`,
+      details: html`${commitments.renderForErasure()}<p data-key="records">${otherRecords}</p>`,
       buttons: html`
         <button class="main" data-do="erase" ${blockedIf(this.#isBusy)}>Yes, erase them</button>
         <button class="quiet" data-do="keepContact" ${blockedIf(this.#isBusy)} autofocus>Keep my details</button>`,
