@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"dems"
@@ -40,6 +41,7 @@ type Spreadsheet struct {
 
 	Contacts       bool   // also stores the guests' names and email addresses; requires feature level 10
 	ContactChanges string // "apply" or "keep": what to do with a contact that needs confirmation
+	Accounts       string // "use" or "ignore": what to do with a new row that has the name and address of an account
 }
 
 func (s *Spreadsheet) query() url.Values {
@@ -69,6 +71,7 @@ func (s *Spreadsheet) query() url.Values {
 	set("over-limit", "true", s.OverLimit)
 	set("contacts", "true", s.Contacts)
 	set("contact-changes", s.ContactChanges, s.ContactChanges != "")
+	set("accounts", s.Accounts, s.Accounts != "")
 	return query
 }
 
@@ -92,6 +95,21 @@ func (c *Client) Import(ctx context.Context, file *Spreadsheet, plan string) (*I
 	return upload[ImportResult](ctx, c, &request{path: "/v1/import?" + query.Encode()}, file)
 }
 
+// FindAccounts returns the contacts that can sign in with one of addresses, of which there can be up to dems.MaxPage. It
+// is for managers, and requires feature level 10.
+func (c *Client) FindAccounts(ctx context.Context, addresses []string) ([]dems.Contact, error) {
+	if len(addresses) == 0 {
+		return nil, nil
+	}
+
+	lines := &Spreadsheet{Content: []byte(strings.Join(addresses, "\n"))}
+	found, err := upload[foundAccounts](ctx, c, &request{path: "/v1/import/accounts", harmless: true}, lines)
+	if err != nil {
+		return nil, err
+	}
+	return found.Accounts, nil
+}
+
 // upload posts file with the request r, and decodes the response into a T.
 func upload[T any](ctx context.Context, c *Client, r *request, file *Spreadsheet) (*T, error) {
 	var result *T
@@ -113,7 +131,7 @@ func upload[T any](ctx context.Context, c *Client, r *request, file *Spreadsheet
 	}
 
 	if err := c.doStream(ctx, r); err != nil {
-		for _, name := range []string{"over-limit", "contacts", "contact-changes"} {
+		for _, name := range []string{"over-limit", "contacts", "contact-changes", "accounts"} {
 			err = explainOlderParameter(err, name)
 		}
 		return nil, explainOlder(err, dems.UpgradeRequired)

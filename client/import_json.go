@@ -35,6 +35,16 @@ type ImportContact struct {
 	Conflict      string `json:"conflict"` // why it needs confirmation: differs, other_bookings, similar_guest, or ""
 }
 
+// ImportAccounts counts the guests in a file who have the name and address of an account.
+type ImportAccounts struct {
+	Used    int `json:"used"`    // their rows are for the account
+	Offered int `json:"offered"` // their rows would be, if Spreadsheet.Accounts were "use"
+}
+
+type foundAccounts struct {
+	Accounts []dems.Contact `json:"accounts"`
+}
+
 // ImportMail counts the customers whom an import would give a ticket or news about their event.
 type ImportMail struct {
 	Recipients  int `json:"recipients"`
@@ -67,6 +77,8 @@ type ImportPreview struct {
 	Unfinished bool `json:"unfinished"`
 	// Mail is nil if the cluster sends no email, or the import affects nobody.
 	Mail *ImportMail `json:"mail,omitzero"`
+	// Accounts is nil unless an account is used or offered.
+	Accounts *ImportAccounts `json:"accounts,omitzero"`
 }
 
 // ImportCounts counts the rows of a file by outcome.

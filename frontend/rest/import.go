@@ -21,7 +21,7 @@ type importRoutes struct {
 	deadline      time.Duration
 }
 
-// routes returns the routes that take a spreadsheet.
+// routes returns the routes that take a spreadsheet, or its addresses.
 func (i *importRoutes) routes() []route {
 	uploads := limits{admission.Uploads}
 	return []route{
@@ -31,6 +31,8 @@ func (i *importRoutes) routes() []route {
 			parameters: imports.ImportParameters, repeatable: imports.Repeatable, personal: true, audited: true, serve: i.confirm},
 		{method: http.MethodPost, path: "/v1/import/plan", may: managers, file: true, stream: true, limits: uploads,
 			parameters: imports.HallParameters, repeatable: imports.Repeatable, serve: i.previewHall},
+		{method: http.MethodPost, path: "/v1/import/accounts", may: managers, file: true, stream: true, limits: uploads,
+			personal: true, audited: true, serve: i.findAccounts},
 	}
 }
 
@@ -44,6 +46,10 @@ func (i *importRoutes) confirm(ctx context.Context, x *exchange) error {
 
 func (i *importRoutes) previewHall(ctx context.Context, x *exchange) error {
 	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.PreviewHall(ctx, request) })
+}
+
+func (i *importRoutes) findAccounts(ctx context.Context, x *exchange) error {
+	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.FindAccounts(ctx, request) })
 }
 
 // serve reads the uploaded file, calls work, and responds with its result. The request counts towards admission.Uploads

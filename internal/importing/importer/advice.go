@@ -170,7 +170,11 @@ func (p *Plan) isIDFlag(flag sheet.Flag) bool {
 func (p *Plan) with(ctx context.Context, flags []sheet.Flag, dryRun bool, cluster Cluster) (*Plan, error) {
 	options := p.options
 	options.KeepCauses, options.DryRun = false, dryRun
-	options.SameGuests = nil // flags can change the IDs
+
+	// Flags can change the IDs.
+	options.SameGuests = nil
+	options.AccountOf = nil
+	options.matches = nil
 
 	for _, flag := range flags {
 		flag.Value = cmp.Or(flag.StandIn, flag.Value)

@@ -24,9 +24,10 @@ type listedGuest struct {
 }
 
 type guestRow struct {
-	place sheet.Place
-	index int
-	event dems.EventKey
+	place   sheet.Place
+	index   int
+	event   dems.EventKey
+	orderID string
 }
 
 // Conflict is the reason why a contact is stored only after a confirmation.
@@ -63,6 +64,8 @@ func (p *Plan) checkContacts() error {
 	switch {
 	case p.storesContacts() && !isManager:
 		return dems.Errorf(dems.ForbiddenRole, "Only managers can import names and addresses.")
+	case p.options.Accounts == Use && !isManager:
+		return dems.Errorf(dems.ForbiddenRole, "Only managers can book rows for existing accounts.")
 	case p.storesContacts() || !hasLevel || !isManager:
 	case p.reading.HasContacts():
 		p.note("names and email addresses are not stored, so these guests cannot be found by name; --contacts stores them")
@@ -71,6 +74,17 @@ func (p *Plan) checkContacts() error {
 			"to select one, pass --column HEADING=guestName or --column HEADING=email")
 	}
 	return nil
+}
+
+// readingWithContacts returns a reading whose rows have contacts. If the import stores none, that is a second reading,
+// which keeps a bad address from becoming a problem of this import.
+func (p *Plan) readingWithContacts() (*sheet.Reading, error) {
+	if p.options.Contacts {
+		return p.reading, nil
+	}
+	options := p.options.Options
+	options.Contacts = true
+	return p.file.Read(options)
 }
 
 // listGuests fills p.listed from the rows that are imported.
@@ -106,7 +120,7 @@ func (p *Plan) listGuests() error {
 			})
 			continue
 		}
-		g.rows = append(g.rows, guestRow{row.Place, row.Index, event})
+		g.rows = append(g.rows, guestRow{place: row.Place, index: row.Index, event: event})
 	}
 
 	if unnamed.count > 0 {
@@ -131,6 +145,8 @@ func (g *listedGuest) merge(row sheet.Contact) bool {
 	g.Name = cmp.Or(g.Name, row.Name)
 	g.Address = cmp.Or(g.Address, row.Address)
 	g.AddressIsInID = g.AddressIsInID || row.AddressIsInID
+	g.KeepsID = g.KeepsID || row.KeepsID
+	g.HasCustomerID = g.HasCustomerID || row.HasCustomerID
 	return true
 }
 

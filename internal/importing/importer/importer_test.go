@@ -27,7 +27,8 @@ type model struct {
 	events map[dems.EventKey]dems.EventView
 	guests map[dems.EventKey][]dems.UserID
 
-	contacts map[dems.UserID]dems.Contact
+	contacts        map[dems.UserID]dems.Contact
+	accountSearches int
 }
 
 func newModel(t rapid.TB, level uint8) *model {
@@ -66,7 +67,15 @@ func (m *model) Read(_ context.Context, query Query, each func(dems.ExportLine) 
 	return err
 }
 
-func (m *model) Ask(context.Context, []dems.Command, func(*dems.Command, *Answer)) error { return nil }
+// Ask answers only getBooking.
+func (m *model) Ask(_ context.Context, questions []dems.Command, found func(*dems.Command, *Answer)) error {
+	for _, question := range questions {
+		if question.Op == dems.GetBooking && slices.Contains(m.guests[question.Event], question.Customer) {
+			found(&question, new(Answer))
+		}
+	}
+	return nil
+}
 
 func (m *model) Plan(context.Context, dems.PlanID) (*dems.Plan, error) { return nil, nil }
 

@@ -14,6 +14,7 @@ type Options struct {
 
 	Similar        Similar
 	ContactChanges ContactChoice
+	Accounts       AccountChoice
 	SendsMail      bool // the cluster emails its guests; see Plan.Audience and checkRecipients
 	OwnIDs         bool // new events get custom IDs even where a short one is free
 	SkipInvalid    bool // rows with problems are left out, and the rest is imported
@@ -26,6 +27,8 @@ type Options struct {
 	MaxEvents      int // of the cluster that rows may be about
 	MaxKeptBytes   int // of those events, and of the seats that the customers of the rows have
 	MaxEventsOfDay int // of one type, in the cluster and in the file. Each row is compared with each of them
+
+	matches *accountMatches // nil until matchAccounts has run; it is here because Prepare may start again
 }
 
 // CheckFormat rejects the options that cannot change what a line of NDJSON does.
@@ -58,6 +61,16 @@ const (
 	Keep  ContactChoice = "keep"
 )
 
+// AccountChoice is the action for a new row that matches an account. Without it, the row gets a warning, and is for
+// the account only if that already has its booking.
+type AccountChoice string
+
+// The choices.
+const (
+	Use    AccountChoice = "use"
+	Ignore AccountChoice = "ignore"
+)
+
 // The names of the flags, beside those of package sheet.
 const (
 	FlagSimilar     = "similar"
@@ -66,13 +79,14 @@ const (
 	FlagOverLimit   = "over-limit"
 
 	FlagContactChanges = "contact-changes"
+	FlagAccounts       = "accounts"
 )
 
 // Flags has the names of all flags that Set takes.
 var Flags = []string{
 	sheet.FlagType, sheet.FlagCapacity, sheet.FlagDateOrder, sheet.FlagYear, sheet.FlagColumn, sheet.FlagAddTypes,
 	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid, sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest,
-	sheet.FlagZones, sheet.FlagTwoYears, FlagOverLimit, sheet.FlagContacts, FlagContactChanges,
+	sheet.FlagZones, sheet.FlagTwoYears, FlagOverLimit, sheet.FlagContacts, FlagContactChanges, FlagAccounts,
 }
 
 // Set applies flag to o. Earlier copies of o are not affected.
@@ -89,6 +103,11 @@ func (o *Options) Set(flag sheet.Flag) error {
 		o.ContactChanges = ContactChoice(value)
 		if o.ContactChanges != Apply && o.ContactChanges != Keep {
 			return fmt.Errorf("--contact-changes %q: use apply or keep", flag.Value)
+		}
+	case FlagAccounts:
+		o.Accounts = AccountChoice(value)
+		if o.Accounts != Use && o.Accounts != Ignore {
+			return fmt.Errorf("--accounts %q: the choices are use and ignore", flag.Value)
 		}
 	case FlagIDs:
 		o.OwnIDs = value == "own"

@@ -24,6 +24,8 @@ type Cluster interface {
 	Places(ctx context.Context, event dems.EventKey) (*dems.PlaceMap, error)
 	// Contacts returns the contacts of up to dems.MaxPage customers, omitting those who have none.
 	Contacts(ctx context.Context, customers []dems.UserID) ([]dems.Contact, error)
+	// Accounts returns the accounts of up to dems.MaxPage canonical addresses.
+	Accounts(ctx context.Context, addresses []string) ([]dems.Contact, error)
 }
 
 // Plan is a file that was read and compared with a cluster.
@@ -130,9 +132,23 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 	p.rejectBrokenParties()
-	if err := p.readBookings(ctx, cluster); err != nil || len(p.Problems.Headers) > 0 {
+	if err := p.readBookings(ctx, cluster); err != nil {
 		return p, err
 	}
+	if p.needsAccounts() {
+		if err := p.matchAccounts(ctx, cluster); err != nil {
+			return nil, err
+		}
+		options = p.options
+		if len(options.AccountOf) > 0 {
+			return Prepare(ctx, file, options, cluster)
+		}
+	}
+	if len(p.Problems.Headers) > 0 {
+		return p, nil
+	}
+	p.noteAccounts()
+
 	if err := p.readFormerTypes(ctx, cluster); err != nil {
 		return nil, err
 	}

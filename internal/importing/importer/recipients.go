@@ -57,10 +57,7 @@ func (p *Plan) customersToBook() []dems.UserID {
 // findStrangers returns a guest for each row that differs from its customer's contact in stored. It omits the customers
 // who also have a matching row, because their other rows are companions.
 func (p *Plan) findStrangers(stored map[dems.UserID]*dems.Contact) ([]*listedGuest, error) {
-	// A second reading keeps a bad address from becoming a problem of this import.
-	options := p.options.Options
-	options.Contacts = true
-	reading, err := p.file.Read(options)
+	reading, err := p.readingWithContacts()
 	if err != nil {
 		return nil, err
 	}

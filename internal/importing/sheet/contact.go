@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"dems"
 	"dems/internal/contact"
 )
 
@@ -20,6 +21,8 @@ type Contact struct {
 	AddressIsInID bool
 	// KeepsID says that the row's customer ID is one of Options.SameGuests, or was written in the file.
 	KeepsID bool
+	// HasCustomerID says that the row specifies a customer of DEMS, and not just a number such as that of an attendee.
+	HasCustomerID bool
 }
 
 // PlainName returns name as an import would store it.
@@ -61,6 +64,7 @@ func (p *rowParser) readContact() {
 	var err error
 	guest := &p.row.Contact
 	guest.KeepsID = !IsGenerated(p.row.Command.Customer) || p.row.Command.Customer.Name != p.person()
+	guest.HasCustomerID = p.hasCustomerID()
 	if guest.Name, err = contact.ParseName(PlainName(name)); err != nil {
 		p.failContact(nameAt, cause(err))
 	}
@@ -76,6 +80,15 @@ func (p *rowParser) readContact() {
 func isAddress(text string) bool {
 	_, err := contact.ParseAddress(text)
 	return err == nil
+}
+
+// hasCustomerID reports whether the row has a complete customer ID, or any value under a heading such as customerID.
+func (p *rowParser) hasCustomerID() bool {
+	text, at := p.text(colCustomer), p.index[colCustomer]
+	if _, isComplete := dems.ParseUserID(text); isComplete || text == "" || at < 0 {
+		return text != ""
+	}
+	return slices.ContainsFunc(columnNames[colCustomer], func(name string) bool { return strings.EqualFold(name, p.folded[at]) })
 }
 
 // failContact adds a problem without the cell's value, because errors end up in logs.

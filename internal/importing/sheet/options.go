@@ -28,6 +28,9 @@ type Options struct {
 	Today time.Time
 	// SameGuests replaces the IDs of guests who were booked before their names or addresses were corrected.
 	SameGuests map[dems.UserID]dems.UserID
+	// AccountOf replaces the IDs of guests by those of their accounts. Such rows get no Contact, so that the account's
+	// contact stays as it is.
+	AccountOf map[dems.UserID]dems.UserID
 
 	// The remaining fields come from flags; see Set.
 

@@ -258,8 +258,12 @@ func (p *rowParser) readBooking() {
 		p.readSchedule(event.ID)
 	}
 	p.row.Command.Event, p.row.Command.Customer = p.withType(event), p.customer()
+	account, usesAccount := p.options.AccountOf[p.row.Command.Customer]
+	if usesAccount {
+		p.row.Command.Customer = account
+	}
 	p.readParty()
-	if p.options.Contacts {
+	if p.options.Contacts && !usesAccount {
 		p.readContact()
 	}
 }

@@ -71,6 +71,9 @@ With --contacts, the guests' names and email addresses are stored too, so that y
 by name. If mail is on, they get their tickets by email. A row that would change a stored contact, or
 add an address to an ID with other bookings, needs --contact-changes.
 
+The command warns of new rows that have the name and address of an account, such as that of a guest
+who has signed in by email. Pass --accounts use to book them for those accounts.
+
 The whole file is checked first. If any row cannot be read, nothing is imported: the command
 suggests the flags that the file needs, and exits with status 2. If the booking rules reject some
 rows, the command lists them, imports the rest, and exits with status 1.
@@ -123,6 +126,9 @@ when uncompressed.`,
 	flags.Bool(sheet.FlagContacts, false, "also store the guests' names and email addresses (managers only)")
 	flags.String(importer.FlagContactChanges, "",
 		"what to do with a contact that needs confirmation: apply (store it) or keep (only book the row)")
+	flags.String(importer.FlagAccounts, "",
+		"what to do with a new row that has the name and address of an account: use (book it for the account) or "+
+			"ignore (book it under its own ID)")
 	flags.StringVar(&job.rejects, "rejects", "",
 		"write the rows that were not imported to this `file`, with the reasons; - means standard output")
 	flags.StringVar(&job.sheet, "sheet", "",

@@ -21,6 +21,11 @@ func (c importCluster) Contacts(ctx context.Context, customers []dems.UserID) ([
 	return found.Contacts, nil
 }
 
+// Accounts implements importer.Cluster.
+func (c importCluster) Accounts(ctx context.Context, addresses []string) ([]dems.Contact, error) {
+	return c.api.FindAccounts(ctx, addresses)
+}
+
 // WriteContacts implements importer.Sender.
 func (s importSender) WriteContacts(ctx context.Context, writes []dems.ContactWrite) (codes []string, err error) {
 	written, err := s.api.WriteContacts(ctx, writes)

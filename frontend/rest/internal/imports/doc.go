@@ -7,5 +7,6 @@
 // and parameter "plan" hold the token. A HallPlan is a seating plan.
 //
 // The package never does routing or identifies a caller, writes no temporary files, and keeps no data between requests.
-// While a file is being processed, one goroutine watches the memory use.
+// While a file is being processed, one goroutine watches the memory use. Accounts are looked up by several
+// goroutines, for which the request waits.
 package imports

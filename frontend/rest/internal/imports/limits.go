@@ -3,6 +3,7 @@ package imports
 import (
 	"time"
 
+	"dems/cluster"
 	"dems/internal/importing/sheet"
 )
 
@@ -28,6 +29,9 @@ const (
 	maxKeptBytes = 32 << 20
 	// commandsAtOnce is how many commands are passed to the cluster together. It is the size of a batch.
 	commandsAtOnce = 512
+	// addressesAtOnce is how many addresses are looked up concurrently. They fill half of a request to a node, which
+	// leaves room for other reads.
+	addressesAtOnce = cluster.MaxQueries / 2
 )
 
 // These limit the size of a report.

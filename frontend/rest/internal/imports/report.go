@@ -28,6 +28,8 @@ type Preview struct {
 
 	Unfinished bool               `json:"unfinished,omitzero"` // see importer.Plan.IsUnfinished
 	Mail       *importer.Audience `json:"mail,omitzero"`
+
+	Accounts *importer.AccountCounts `json:"accounts,omitzero"`
 }
 
 // FileReport describes how a file is interpreted. Advice lists options that would resolve its problems.
@@ -213,6 +215,7 @@ func describeFile(file *sheet.File, plan *importer.Plan) *Preview {
 	preview.Rows = file.Rows
 	preview.Tables = plan.Tables()
 	preview.Over = plan.Over()
+	preview.Accounts = plan.AccountCounts()
 	preview.Unfinished = plan.IsUnfinished()
 	return preview
 }

@@ -205,6 +205,7 @@ func (j *job) preview(ctx context.Context) (*Preview, error) {
 
 	rows := newRecorder()
 	rows.addContacts(j.plan)
+	rows.addAccounts(j.plan)
 	tally := j.plan.NewTally(rows)
 	if err := j.plan.Preview(tally); err != nil {
 		return nil, err
@@ -233,6 +234,7 @@ func (j *job) check(shown token) error {
 
 	rows := newRecorder()
 	rows.addContacts(j.plan)
+	rows.addAccounts(j.plan)
 	tally := j.plan.NewTally(rows)
 	if err := j.plan.Preview(tally); err != nil {
 		return err

@@ -44,7 +44,7 @@ func newNonce() string { return rand.Text()[:26] }
 // present, so that older front ends compute the same digest for a request that doesn't use them.
 var laterParameters = []string{
 	sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest, sheet.FlagZones, sheet.FlagTwoYears, importer.FlagOverLimit,
-	sheet.FlagContacts, importer.FlagContactChanges,
+	sheet.FlagContacts, importer.FlagContactChanges, importer.FlagAccounts,
 }
 
 // inputDigest returns the digest of user, the options in query, and file. It excludes the parameter plan, which only

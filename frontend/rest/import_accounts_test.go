@@ -1,0 +1,85 @@
+package rest_test
+
+import (
+	"strings"
+	"testing"
+
+	"dems/frontend"
+	"dems/test/fakecluster"
+)
+
+const (
+	findAccounts = "POST /v1/import/accounts"
+	zoesAccount  = `{"name":"Zoë Côté","email":"Zoe@example.org","signIn":true}`
+	zoesList     = "Attendee #,Name,Email\n7,cote zoe,zoe@example.org\n"
+)
+
+// atLevel10 reports its feature level, as a real front end does.
+type atLevel10 struct{ *fakecluster.Cluster }
+
+func (atLevel10) Standing() frontend.Standing { return frontend.Standing{Level: 10, InTouch: true} }
+
+func newSiteWithAccount(t *testing.T, id string) site {
+	s := newSiteAtLevel(t, 10)
+	s = s.viaNewFrontEnd(atLevel10{s.cluster})
+	s.expect(200, s.requestAfterPreview("", twoShows), twoShows)
+	s.expect(201, "PUT /v1/customers/"+id+"/contact", zoesAccount)
+	return s
+}
+
+func TestImportUsesAnAccountOnRequest(t *testing.T) {
+	const options = toHamlet + "&contacts=true"
+	s := newSiteWithAccount(t, "MTLC:zoe")
+	s.expect(200, previewImport+options, zoesList, `"accounts":{"used":0,"offered":1}`, `"customerID":"TORC:7"`)
+
+	confirm := s.requestAfterPreview(options+"&accounts=use", zoesList, `"accounts":{"used":1,"offered":0}`, `"customerID":"MTLC:zoe"`)
+	s.expect(412, strings.Replace(confirm, "&accounts=use", "", 1), zoesList)
+	s.expect(200, confirm, zoesList, `"booked":1`)
+	s.expect(200, confirm, zoesList, `"booked":0`, `"unchanged":1`)
+	s.expect(200, s.requestAfterPreview(options, zoesList), zoesList, `"booked":0`, `"unchanged":1`)
+
+	s.expect(200, "GET /v1/customers/MTLC:zoe/contact", "", strings.Trim(zoesAccount, "{}"))
+	s.expect(404, "GET /v1/customers/TORC:7/contact", "")
+}
+
+func TestConfirmationCoversOnlyThePreviewedAccounts(t *testing.T) {
+	s := newSiteWithAccount(t, "MTLC:zoe")
+	confirm := s.requestAfterPreview(toHamlet+"&accounts=use", zoesList)
+	s.expect(201, "PUT /v1/customers/TORC:zoe/contact", zoesAccount) // it is in the event's city, so it is preferred
+	s.expect(412, confirm, zoesList)
+}
+
+func TestOnlyTheSameOrderIsRecognisedWithoutTheOption(t *testing.T) {
+	const order = "Order #,Name,Email\n7001,Zoë Côté,zoe@example.org\n"
+	s := newSiteWithAccount(t, "TORC:zoe")
+	s.expect(200, s.requestAfterPreview(toHamlet+"&accounts=use", order), order, `"booked":1`)
+	s.expect(200, previewImport+toHamlet, order, `"booked":0`, `"unchanged":1`)
+
+	another := strings.Replace(order, "7001", "7002", 1)
+	s.expect(200, previewImport+toHamlet, another, `"offered":1`, `"customerID":"TORC:7002"`)
+	s.expect(200, previewImport+toHamlet+"&accounts=use", another, `"used":1`, "already have seats")
+}
+
+func TestAccountGetsOnePartyWithTicketTypes(t *testing.T) {
+	const party = "Attendee #,Name,Email,Ticket type\n7,Zoë Côté,zoe@example.org,Child\n7,Zoë Côté,zoe@example.org,\n"
+	const play = "Event,Type,Date,Seats,Seats per customer,Ticket types\nTOR:play,seminar,2033-06-01,9,4,Child\n"
+	s := newSiteWithAccount(t, "TORC:zoe")
+	s.expect(200, s.requestAfterPreview("", play), play, `"created":1`)
+	s.expect(200, previewImport+"set=event%3Dseminar/TOR:play&accounts=use", party, `"putOrder"`, `"booked":2`, lacks(`"bookEvent"`))
+}
+
+func TestFindAccounts(t *testing.T) {
+	s := newSiteWithAccount(t, "TORC:zoe")
+	s.expect(201, "PUT /v1/customers/TORC:ann/contact", `{"email":"ann@example.org"}`) // it cannot sign in
+	s.expect(200, findAccounts, "ann@example.org\r\nZOE@example.org\r\n", `"TORC:zoe"`, lacks("ann"))
+	s.expect(200, findAccounts, strings.Repeat("bob@example.org\n", 1000), `{"accounts":[]}`)
+	s.expect(400, findAccounts, strings.Repeat("bob@example.org\n", 1001), "malformed_request")
+	s.expect(400, findAccounts, "Mark Lee\n", "malformed_request", lacks("Mark"))
+}
+
+func TestNoAccountsBelowTheirLevel(t *testing.T) {
+	s := newSiteAtLevel(t, 9)
+	s.expect(409, findAccounts, "zoe@example.org", "upgrade_required")
+	s.expect(200, s.requestAfterPreview("", twoShows), twoShows)
+	s.expect(200, s.requestAfterPreview(toHamlet+"&accounts=use", zoesList), zoesList, `"booked":1`)
+}
