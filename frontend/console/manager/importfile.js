@@ -52,6 +52,7 @@ const settleTime = 200;
  * @property {{arriving: number, first?: string}} [trial] of the advice
  * @property {Change[]} changes
  * @property {import('./audience.js').Reach} [mail] while mail is on
+ * @property {{used: number, offered: number}} [accounts] how many guests match an account
  * @property {string} [firstDate]
  * @property {string} [lastDate]
  * @property {number} [over] how many events would be created in the past, or moved there
@@ -155,7 +156,7 @@ export class ImportFile {
   async ask(api, city, signal) {
     await pause(this.latest ? settleTime : 0);
 
-    const preview = await this.#askWithGuesses(api, signal).catch(asFailure);
+    const preview = await this.#askWithAccounts(api, signal).catch(asFailure);
     if (!(preview instanceof Failure)) {
       if (preview.advice.some(({name, value}) => name === 'set' && value?.startsWith('event='))) {
         this.events = (await api.get('/v1/events', {city, from: today(), limit: 1000}, signal)).events;
@@ -166,6 +167,23 @@ export class ImportFile {
       throw preview;
     }
     return {refusal: preview.message};
+  }
+
+  /**
+   * askWithAccounts preselects the guests' accounts once a preview offers them. An older front end never does, and
+   * would reject the parameter.
+   * @param {import('../common/api.js').Api} api
+   * @param {AbortSignal} signal
+   */
+  async #askWithAccounts(api, signal) {
+    const preview = await this.#askWithGuesses(api, signal);
+    if (!preview.accounts?.offered || 'accounts' in this.options) {
+      return preview;
+    }
+
+    this.options.accounts = 'use';
+    this.asked.set('accounts', 'use');
+    return this.#askWithGuesses(api, signal);
   }
 
   /**

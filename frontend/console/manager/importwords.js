@@ -77,7 +77,7 @@ export function placeOf({sheet, row, line}) {
 }
 
 const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|similar|ids|sheet|' +
-  'category|set|only|two-years|earliest|zones|skip-invalid|contacts|contact-changes)\\b';
+  'category|set|only|two-years|earliest|zones|skip-invalid|contacts|contact-changes|accounts)\\b';
 
 /**
  * rewordings remove advice about command-line flags from the importer's messages, because the form offers those
