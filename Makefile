@@ -353,6 +353,7 @@ planted: overlay ## plant each bug, and expect the tests to find it; needs root
 reliability: export DEMS_RELIABILITY := full
 reliability: planted ## run the exhaustive tests: all seeds, the planted bugs, old releases, timings, other databases (takes hours)
 	go test -count=1 -timeout 30m $(TESTFLAGS) $(UNITS) $(SCENARIOS)
+	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags machine -run TestRandomTicketCodesScan ./frontend/internal/qrsearch
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) -run AgainstModel ./fsm -args -order-seeds 400
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) $(SIMULATION) -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) $(WITH_BUGS) -run Plant $(SIMULATION) -args -seeds 1000

@@ -8,13 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/boombuler/barcode/qr"
-
 	"dems"
 	"dems/access"
 	"dems/client"
 	"dems/cmd/internal/cli"
-	"dems/internal/qrpicture"
+	"dems/internal/qrpicture/qrencode"
 )
 
 // linkLifetime is how long a sign-in link is valid by default. It has to last for a whole evening's event.
@@ -47,11 +45,11 @@ func printLink(p *cli.Program, config *client.Config, token string, draws bool) 
 
 	text := console.String() + "#token=" + token
 	if draws {
-		symbol, err := qr.Encode(text, qr.L, qr.Unicode) // the lowest error correction keeps it within 80 columns
+		rows, err := qrencode.Text(text)
 		if err != nil {
 			return err
 		}
-		text = qrpicture.Of(symbol).Terminal() + text
+		text = rows.Terminal() + text
 	}
 	_, err = fmt.Fprintln(p.Stdout, text)
 	return err

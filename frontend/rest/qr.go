@@ -6,17 +6,20 @@ import (
 	"image/png"
 	"net/http"
 
-	"github.com/boombuler/barcode/qr"
-
 	"dems"
+	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/internal/qrpicture"
+	"dems/internal/qrpicture/qrencode"
 )
 
 const (
 	qrCodesPath = "/v1/qr-codes"
 	// qrScale is the width in pixels of a module (one square of a QR code) in a PNG or SVG file.
 	qrScale = 8
+	// fewQRCodes is the most codes in a request that doesn't count as large. It covers a family's tickets. Encoding that
+	// many takes about half a millisecond.
+	fewQRCodes = 10
 )
 
 // qrCodes renders ticket codes as QR codes. It contacts no node, so it doesn't check that the tickets exist.
@@ -31,6 +34,11 @@ type qrRequest struct {
 	Format string   `json:"format"`
 }
 
+// qrResponse is the response to POST /v1/qr-codes.
+type qrResponse struct {
+	QRCodes []qrCode `json:"qrCodes"`
+}
+
 // qrCode is the picture of one code.
 type qrCode struct {
 	Code dems.TicketCode `json:"code"`
@@ -39,17 +47,15 @@ type qrCode struct {
 	SVG  string          `json:"svg,omitempty"`
 }
 
-// routes returns the route, which is open to the roles that can see ticket codes. It is marked large because rendering
-// is expensive.
+// routes returns the route, which is open to the roles that can see ticket codes.
 func (q *qrCodes) routes() []route {
 	return []route{
-		{method: http.MethodPost, path: qrCodesPath, may: customers | managers | shops, large: true,
-			body: bodyOf[qrRequest], serve: q.draw},
+		{method: http.MethodPost, path: qrCodesPath, may: customers | managers | shops, body: bodyOf[qrRequest], serve: q.draw},
 	}
 }
 
 // draw serves a QR code for each code, in their order.
-func (q *qrCodes) draw(_ context.Context, x *exchange) error {
+func (q *qrCodes) draw(ctx context.Context, x *exchange) error {
 	if err := q.authenticator.checkUser(x); err != nil {
 		return err
 	}
@@ -59,22 +65,27 @@ func (q *qrCodes) draw(_ context.Context, x *exchange) error {
 		return err
 	}
 
+	if len(codes) > fewQRCodes || request.Format != "" {
+		err = x.pass.Enter(ctx, admission.Large)
+	} else {
+		// In a rush, every guest asks for a few codes right after booking, and must not queue for a slot. The time is
+		// still charged, which throttles only a caller who keeps asking.
+		err = x.pass.Resume(ctx)
+	}
+	if err != nil {
+		return err
+	}
+
 	pictures := make([]qrCode, len(codes))
 	for i, code := range codes {
-		// Error correction level Q can recover a quarter of a damaged QR code. For a ticket code, the result is no
-		// larger than at the lower levels.
-		symbol, err := qr.Encode(code.String(), qr.Q, qr.AlphaNumeric)
-		if err != nil {
-			return err
-		}
-		pictures[i] = qrCode{Code: code, Rows: qrpicture.Of(symbol)}
+		pictures[i] = qrCode{Code: code, Rows: qrencode.Ticket(code)}
 		if err := pictures[i].addFile(request.Format); err != nil {
 			return err
 		}
 	}
 
-	x.header.Set("Cache-Control", "no-store")
-	return x.encode(map[string][]qrCode{"qrCodes": pictures})
+	x.header["Cache-Control"] = noStore
+	return x.encode(&qrResponse{QRCodes: pictures})
 }
 
 // parse returns the ticket codes. Its errors never quote a code, because codes are secret.

@@ -118,6 +118,20 @@ func TestQRCodesAsFiles(t *testing.T) {
 	}
 }
 
+// All slots for long requests are taken. An expensive request waits for one until its deadline.
+func TestOnlyExpensiveQRCodesWaitForASlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRESTTest(new(restFake))
+		occupy(h, admission.Large, admission.Limits[admission.Large].All)
+
+		expectStatus(t, h, askForQRCodes(qrExample), 200)
+		expectStatus(t, h, askForQRCodes(slices.Repeat([]string{qrExample}, 10)...), 200)
+		expectStatus(t, h, askForQRCodes(slices.Repeat([]string{qrExample}, 11)...), 429)
+		expectStatus(t, h, askForFile("png"), 429)
+		expectStatus(t, h, askForFile("svg"), 429)
+	})
+}
+
 // A frame is a camera picture in which the front end looks for a QR code.
 func TestFramesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,4 +1,4 @@
-// Package qrpicture draws the modules of a QR code for files and terminals. It encodes nothing.
+// Package qrpicture draws the modules of a QR code for files and terminals. Package qrencode computes them.
 package qrpicture
 
 import (
@@ -14,25 +14,6 @@ const QuietZone = 4
 // Rows is a QR code with its quiet zone, as a text for each row: 1 is a dark module, and 0 a light one.
 type Rows []string
 
-// Of returns the rows of a symbol that has a pixel for each module, and no margin.
-func Of(symbol image.Image) (rows Rows) {
-	frame := symbol.Bounds().Inset(-QuietZone)
-	for y := frame.Min.Y; y < frame.Max.Y; y++ {
-		var row []byte
-		for x := frame.Min.X; x < frame.Max.X; x++ {
-			module := byte('0')
-			if image.Pt(x, y).In(symbol.Bounds()) && isDark(symbol.At(x, y)) {
-				module = '1'
-			}
-			row = append(row, module)
-		}
-		rows = append(rows, string(row))
-	}
-	return rows
-}
-
-func isDark(c color.Color) bool { return color.GrayModel.Convert(c).(color.Gray).Y < 0x80 }
-
 // Image returns the code in black on white. A module is a square of scale pixels a side, and at least one.
 func (r Rows) Image(scale int) image.Image {
 	const black = 1 // in the palette
@@ -41,12 +22,15 @@ func (r Rows) Image(scale int) image.Image {
 	side := len(r) * scale
 	picture := image.NewPaletted(image.Rect(0, 0, side, side), color.Palette{color.White, color.Black})
 
-	for y := range side {
-		row := r[y/scale]
-		for x := range len(row) * scale {
+	for y, row := range r {
+		lines := picture.Pix[y*scale*side : (y+1)*scale*side]
+		for x := range min(len(row)*scale, side) {
 			if row[x/scale] == '1' {
-				picture.SetColorIndex(x, y, black)
+				lines[x] = black
 			}
+		}
+		for line := 1; line < scale; line++ {
+			copy(lines[line*side:], lines[:side])
 		}
 	}
 	return picture

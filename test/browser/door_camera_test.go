@@ -16,7 +16,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/boombuler/barcode/qr"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
@@ -24,6 +23,7 @@ import (
 	"dems"
 	"dems/frontend/rest"
 	"dems/internal/qrpicture"
+	"dems/internal/qrpicture/qrencode"
 	"dems/test/internal/harness"
 )
 
@@ -61,14 +61,23 @@ func TestDoorCamera(t *testing.T) {
 	}
 }
 
+// qrCodeOf returns the QR code of text. If text is a ticket code, the result is the one that its ticket shows.
+func qrCodeOf(t *testing.T, text string) qrpicture.Rows {
+	t.Helper()
+	if code, _ := dems.ParseTicketCode(text); code.String() == text {
+		return qrencode.Ticket(code)
+	}
+	rows, err := qrencode.Text(text)
+	harness.MustSucceed(t, err)
+	return rows
+}
+
 // rowsOf returns the QR codes of texts, as JavaScript for testdata/camera.js.
 func rowsOf(t *testing.T, texts ...string) string {
 	t.Helper()
 	codes := []qrpicture.Rows{}
 	for _, text := range texts {
-		symbol, err := qr.Encode(text, qr.Q, qr.Auto)
-		harness.MustSucceed(t, err)
-		codes = append(codes, qrpicture.Of(symbol))
+		codes = append(codes, qrCodeOf(t, text))
 	}
 	list, _ := json.Marshal(codes) // it is plain data
 	return string(list)
@@ -283,9 +292,7 @@ func TestCameraAfterOfflineReload(t *testing.T) {
 	camera.film(image.White)
 	browser := startBrowser(t, chromedp.Flag("use-file-for-fake-video-capture", camera.video))
 	v := startVenue(t, startConsoleProxy(t, browser, rest.Config{}))
-	symbol, err := qr.Encode(v.stageDoorTickets(1)[0], qr.Q, qr.Auto)
-	harness.MustSucceed(t, err)
-	camera.film(qrpicture.Of(symbol).Image(9)) // pixels per module
+	camera.film(qrCodeOf(t, v.stageDoorTickets(1)[0]).Image(9)) // pixels per module
 
 	v.setNetwork(onlyFor(".wasm", dropConnection))
 	w := v.prepare("TORD:gate-1", phoneWidth)
@@ -298,7 +305,7 @@ func TestCameraAfterOfflineReload(t *testing.T) {
 	w.shows(doorIsReady)
 
 	// After this, only the service worker has the files.
-	_, err = chromedp.Call(w.page, network.ClearBrowserCache, cdp.Empty{})
+	_, err := chromedp.Call(w.page, network.ClearBrowserCache, cdp.Empty{})
 	harness.MustSucceed(t, err)
 
 	v.setNetwork(dropConnection)

@@ -1,4 +1,5 @@
-// Package qrreader reads QR codes for tests. Its library shares no code with the one that draws them.
+// Package qrreader reads QR codes for tests. It uses the library that also draws them, so the independent check is
+// TestRandomTicketCodesScan, which runs zbar.
 package qrreader
 
 import (

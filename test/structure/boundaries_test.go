@@ -32,7 +32,7 @@ var internalImports = map[string][]string{
 	"oracle":    {".", "internal/feature", "internal/seating"},
 	"peer":      {"cluster", "internal/lineage", "internal/stored/logfile", "internal/wait", "quorum"},
 	"program":   {".", "internal/network"},
-	"qrpicture": {},
+	"qrpicture": {"."},
 	"seating":   {},
 	"signin": {
 		".", "access", "cluster", "internal/contact", "internal/harmless", "internal/mail", "internal/program/condition", "internal/stored",

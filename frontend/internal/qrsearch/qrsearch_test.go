@@ -6,7 +6,7 @@ import (
 	"github.com/makiuchi-d/gozxing"
 )
 
-// The tests with real codes are in frontend/rest/internal/frames, and those of the WebAssembly in test/browser.
+// The tests with photographs of codes are in frontend/rest/internal/frames, and those of the WebAssembly in test/browser.
 
 // A corner is one of the three large squares by which a QR code is located. The library tries every combination of
 // three, so findCorners gives up after maxCorners. It stops the library by clearing the picture.

@@ -7,16 +7,14 @@ import (
 	"image/png"
 	"sync"
 
-	"github.com/boombuler/barcode/qr"
-
 	"dems"
-	"dems/internal/qrpicture"
+	"dems/internal/qrpicture/qrencode"
 )
 
 const (
 	modulePixels = 7
-	// picturePixels is the width of a picture. A ticket code needs 25 modules.
-	picturePixels = (25 + 2*qrpicture.QuietZone) * modulePixels
+	// picturePixels is the width of a picture.
+	picturePixels = qrencode.TicketSide * modulePixels
 )
 
 // pictureEncoder reuses its buffers, because a new compressor takes about 1 MB.
@@ -34,9 +32,8 @@ func (b *encoderBuffers) Get() *png.EncoderBuffer {
 // pictureOf returns code as a QR code. Its white margin is part of the picture, so it also scans in dark mode. number
 // counts the pictures in a message.
 func pictureOf(code dems.TicketCode, number int) Picture {
-	symbol, _ := qr.Encode(code.String(), qr.Q, qr.AlphaNumeric) // 26 capitals and digits always fit
 	var file bytes.Buffer
-	_ = pictureEncoder.Encode(&file, qrpicture.Of(symbol).Image(modulePixels)) // writing to memory cannot fail
+	_ = pictureEncoder.Encode(&file, qrencode.Ticket(code).Image(modulePixels)) // writing to memory cannot fail
 
 	// Mail programs cache pictures by their ID. If two codes shared one, a replaced ticket could show its old code.
 	id := sha256.Sum256(file.Bytes())

@@ -10,10 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/boombuler/barcode/qr"
-
 	"dems"
 	"dems/internal/qrpicture"
+	"dems/internal/qrpicture/qrencode"
 )
 
 const example = "K7QF2M4XWJ5TZB3HNC6RDYVPGA"
@@ -21,11 +20,11 @@ const example = "K7QF2M4XWJ5TZB3HNC6RDYVPGA"
 // draw returns the QR code for text, with scale pixels per module (one of its small squares).
 func draw(tb testing.TB, text string, scale int) image.Image {
 	tb.Helper()
-	symbol, err := qr.Encode(text, qr.Q, qr.AlphaNumeric)
-	if err != nil {
-		tb.Fatal(err)
+	code, isValid := dems.ParseTicketCode(text)
+	if !isValid {
+		tb.Fatalf("%q is not a ticket code", text)
 	}
-	return qrpicture.Of(symbol).Image(scale)
+	return qrencode.Ticket(code).Image(scale)
 }
 
 func fileOf(tb testing.TB, picture image.Image) []byte {
