@@ -6,6 +6,8 @@ import (
 	"image/png"
 	"net/http"
 
+	"github.com/go-json-experiment/json"
+
 	"dems"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
@@ -86,6 +88,32 @@ func (q *qrCodes) draw(ctx context.Context, x *exchange) error {
 
 	x.header["Cache-Control"] = noStore
 	return x.encode(&qrResponse{QRCodes: pictures})
+}
+
+// attachQRCodes adds the field qrCodes to the response for a new order, if the request has "Prefer: qr-codes". That saves
+// a guest's page a second request in a rush.
+//
+// The work isn't throttled, because the order has already taken effect. So it is done only for a few tickets, and only
+// once: a retry gets no QR codes.
+func (x *exchange) attachQRCodes(result *dems.Result) {
+	if result.Order == nil || !result.New || result.Replayed || !hasPreference(x.request.Header["Prefer"], "qr-codes") {
+		return
+	}
+
+	var pictures []qrCode
+	for _, item := range result.Order.Items {
+		for _, ticket := range item.Tickets {
+			pictures = append(pictures, qrCode{Code: ticket.Code})
+		}
+	}
+	if len(pictures) == 0 || len(pictures) > fewQRCodes { // a held order has no tickets yet
+		return
+	}
+
+	for i := range pictures {
+		pictures[i].Rows = qrencode.Ticket(pictures[i].Code)
+	}
+	x.extraFields, _ = json.Marshal(&qrResponse{QRCodes: pictures}) // encoding strings can't fail
 }
 
 // parse returns the ticket codes. Its errors never quote a code, because codes are secret.

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"encoding/xml"
@@ -12,8 +13,10 @@ import (
 	"time"
 
 	"dems"
+	"dems/frontend"
 	"dems/frontend/rest/internal/admission"
 	"dems/internal/qrpicture"
+	"dems/internal/qrpicture/qrencode"
 )
 
 const qrExample = "K7QF2M4XWJ5TZB3HNC6RDYVPGA"
@@ -130,6 +133,54 @@ func TestOnlyExpensiveQRCodesWaitForASlot(t *testing.T) {
 		expectStatus(t, h, askForFile("png"), 429)
 		expectStatus(t, h, askForFile("svg"), 429)
 	})
+}
+
+func TestNewOrderCanIncludeItsQRCodes(t *testing.T) {
+	for name, test := range map[string]struct {
+		prefer     string
+		tickets    int
+		isOld      bool
+		isReplayed bool
+		want       int
+	}{
+		"asked for":         {prefer: "qr-codes", tickets: 10, want: 10},
+		"not asked for":     {prefer: "setup", tickets: 1},
+		"held":              {prefer: "qr-codes"},
+		"too many tickets":  {prefer: "qr-codes", tickets: 11},
+		"an existing order": {prefer: "qr-codes", tickets: 1, isOld: true},
+		"a retry":           {prefer: "qr-codes", tickets: 1, isReplayed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var tickets []dems.Ticket
+			for i := range test.tickets {
+				tickets = append(tickets, dems.Ticket{Number: uint64(i + 1), Code: dems.TicketCode{1, byte(i)}})
+			}
+			h := newRESTTest(&restFake{answer: func(_ context.Context, command dems.Command) (frontend.Reply, error) {
+				reply := agreed(command)
+				reply.Result.Order.Items[0].Tickets = tickets
+				reply.Result.New = !test.isOld
+				reply.Result.Replayed = test.isReplayed
+				return reply, nil
+			}})
+			response, body := send(t, h, validCalls["putOrder"].with(func(c *call) { c.headers = []string{"Prefer", test.prefer} }))
+
+			var got struct {
+				Outcome string
+				QRCodes []qrCode
+			}
+			if err := json.Unmarshal([]byte(body), &got); err != nil || got.Outcome != "booked" || len(got.QRCodes) != test.want {
+				t.Fatalf("got %s (%v), want a booked order with %d QR codes", body, err, test.want)
+			}
+			if response.ContentLength != int64(len(body)) {
+				t.Errorf("Content-Length is %d, want %d", response.ContentLength, len(body))
+			}
+			for i, picture := range got.QRCodes {
+				if code := tickets[i].Code; picture.Code != code || !slices.Equal(picture.Rows, qrencode.Ticket(code)) {
+					t.Errorf("picture %d is not that of %s", i, code)
+				}
+			}
+		})
+	}
 }
 
 // A frame is a camera picture in which the front end looks for a QR code.

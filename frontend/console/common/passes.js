@@ -18,6 +18,8 @@ const codesAtOnce = 100;
 export class Passes {
   /** @type {Load<string[], Record<string, string[]>>} the rows of each code's picture */
   pictures = new Load(() => this.codes(), (codes, signal) => this.#draw(codes, signal));
+  /** @type {{code: string, rows: string[]}[]} pictures that came with an order, and so need no request */
+  supplied = [];
 
   /**
    * @param {import('./session.js').Session} session
@@ -47,9 +49,10 @@ export class Passes {
    */
   async #draw(codes, signal) {
     /** @type {Record<string, string[]>} */
-    const pictures = {};
-    for (let first = 0; first < codes.length; first += codesAtOnce) {
-      const body = {codes: codes.slice(first, first + codesAtOnce)};
+    const pictures = Object.fromEntries(this.supplied.map(({code, rows}) => [code, rows]));
+    const missing = codes.filter((code) => !pictures[code]);
+    for (let first = 0; first < missing.length; first += codesAtOnce) {
+      const body = {codes: missing.slice(first, first + codesAtOnce)};
       const {qrCodes} = await this.session.api.ask('POST', '/v1/qr-codes', {body, signal});
       for (const {code, rows} of qrCodes) {
         pictures[code] = rows;

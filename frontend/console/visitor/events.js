@@ -385,13 +385,14 @@ export class EventsView {
     const what = this.bookingFor ? `${doing} for ${whoIs(this.bookingFor)}` : doing;
     const takesSeats = steps.creates || path === 'bookings';
     const listedBefore = this.listing.events.value?.events ?? [];
+    const showsTickets = steps.creates && this.session.isAccount; // see Tickets.openIfJustBooked
     this.nextFree.miss = undefined;
     return this.action.send({
       what,
       method,
       path: path.startsWith('/') ? path : `${customerPath(this.customer)}/${path}`,
       body,
-      headers: steps.headers,
+      headers: showsTickets ? {...steps.headers, Prefer: 'qr-codes'} : steps.headers,
       creates: steps.creates,
       memo: {customer: this.bookingFor},
       check: steps.check,
@@ -402,7 +403,8 @@ export class EventsView {
         }
         return isOnMap;
       },
-      done: async ({wait, order, booking}) => {
+      done: async ({wait, order, booking, qrCodes}) => {
+        this.tickets.passes.supplied = qrCodes ?? [];
         this.dropIntentions();
         await (takesSeats ? this.updates.afterNewSeats({order, booking}, listedBefore) : this.updates.afterRequest());
         const text = path === 'waits' ? `${what}. Position ${wait.position}.` : `${what}.`;
