@@ -30,7 +30,7 @@ var update = flag.Bool("update", false, "write test/internal/visit/recording.jso
 // match the recording in test/internal/visit, which the benchmark in test/compare replays.
 func TestVisitIsRecorded(t *testing.T) {
 	t.Parallel()
-	got := recordVisit(startConsoleProxy(t, startBrowser(t), rest.Config{}))
+	got := recordVisit(startConsoleProxy(t, startBrowser(t), rest.Config{}), bookingCard)
 	if *update {
 		text, err := json.Marshal(got, jsontext.WithIndent("  "))
 		harness.MustSucceed(t, err)
@@ -42,6 +42,22 @@ func TestVisitIsRecorded(t *testing.T) {
 	harness.MustSucceed(t, err)
 	if got, want := linesOfVisit(got), linesOfVisit(want); !slices.Equal(got, want) {
 		t.Errorf("the console requests\n%s\nbut the benchmark replays\n%s\nIf that is intended, run this test with -args -update.",
+			strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+// TestAccountVisitIsRecorded does the same for a guest who has signed in by email, until the guest sees the QR code.
+func TestAccountVisitIsRecorded(t *testing.T) {
+	t.Parallel()
+	p := startConsoleProxy(t, startBrowser(t), rest.Config{})
+	p.on("GET /v1/identity", answerWith(http.StatusOK, "application/json", `{"authentication":"off","account":true}`))
+	p.on("GET /v1/customers/.*/contact", answerWith(http.StatusOK, "application/json", `{"name":"Zoë","email":"zoe@example.org"}`))
+	got := recordVisit(p, ticketCard+" .qr")
+
+	want, err := visit.Recorded()
+	harness.MustSucceed(t, err)
+	if got, want := linesOfVisit(got), linesOfVisit(want.OfAccount()); !slices.Equal(got, want) {
+		t.Errorf("the console requests\n%s\nbut the benchmark replays\n%s\nIf that is intended, change Recording.OfAccount.",
 			strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
@@ -72,8 +88,8 @@ func linesOfVisit(r visit.Recording) (lines []string) {
 }
 
 // recordVisit plays a visit in virtual time. Polls are 17.1 s apart. The plan is fetched between the second and the
-// third, sales open after the fifth, and the order is done before the sixth.
-func recordVisit(p *consoleProxy) (r visit.Recording) {
+// third, sales open after the fifth, and the order is done before the sixth. ticket selects what the page then shows.
+func recordVisit(p *consoleProxy, ticket string) (r visit.Recording) {
 	const sale = "seminar/TOR:sale"
 	p.upgradeCluster()
 	for _, put := range visit.Programme(time.Date(2033, 5, 15, 0, 0, 0, 0, time.UTC)) {
@@ -116,7 +132,7 @@ func recordVisit(p *consoleProxy) (r visit.Recording) {
 	r.MapRestsDuringOrder = len(requestsTo(w.takeRequests(), "/places")) == 0
 	p.on("PUT", passOn)
 	w.passTime(3 * time.Second) // includes the order's retry
-	w.has(1, bookingCard)
+	w.has(1, ticket)
 	ordering := stepOf(w.takeRequests())
 	r.Order = ordering[:1]
 	r.Confirmation = ordering[1:]

@@ -150,7 +150,10 @@ func runArrivals(ctx context.Context, s settings, dir string, stdout, stderr io.
 			return err
 		}
 		relate(sides, turns, lastOfAPI, func(base *arrivalSide) { base.client = arrivals.API })
-		relate(sides, turns, lastOfCommit, func(base *arrivalSide) { base.system.name = s.against })
+		relate(sides, turns, lastOfCommit, func(base *arrivalSide) {
+			base.system.name = s.against
+			base.accounts = false
+		})
 		relate(sides, turns, lastOfCalm, func(base *arrivalSide) { base.loops = 0 })
 		relate(sides, turns, lastOfNoMail, func(base *arrivalSide) { base.accounts = false })
 		if err := writeArrivals(stdout, visitors, sides, turns); err != nil {
@@ -160,11 +163,10 @@ func runArrivals(ctx context.Context, s settings, dir string, stdout, stderr io.
 	return nil
 }
 
-// withAccounts adds a side with accounts for each of sides, except those of commit. An account's page shows the QR code
-// right after the order, so all pages do that here, and their waits end with the same screen.
+// withAccounts adds a side with accounts for each of sides, except those of commit. Only an account's page shows the QR
+// code right after the order. The other sides don't fetch one, because that would hide its cost from the comparison.
 func withAccounts(sides []arrivalSide, commit string) (all []arrivalSide) {
 	for _, side := range sides {
-		side.recording = side.recording.WithQRCode()
 		all = append(all, side)
 		if side.system.name != commit {
 			side.accounts = true

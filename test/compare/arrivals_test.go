@@ -27,6 +27,15 @@ func TestWaitingVisitorsPollAndGetASeat(t *testing.T) {
 	}
 }
 
+// The visitors sign in by email first, and the limits on accounts must turn none of them away.
+func TestVisitorsWithAccountsGetASeat(t *testing.T) {
+	const columns = 2 // without and with accounts
+	table := expectSeatsForAll(t, columns, "-arrive", "1s", "-wait", "4s", "-clients", "page", "-accounts")
+	if !strings.Contains(table, string(lastOfNoMail)) {
+		t.Errorf("the columns are not compared:\n%s", table)
+	}
+}
+
 // expectSeatsForAll runs a sale to 300 visitors, and returns its table. A cell has the form "median (worst round)", and
 // every cell in the rows that count failures must be "0 (0)".
 func expectSeatsForAll(t *testing.T, columns int, flags ...string) string {

@@ -19,6 +19,16 @@ const (
 	Seat     = "{seat}"
 )
 
+// PreferQRCodes is the header with which an order asks for its tickets' QR codes. If the response lacks them, as it does
+// when it is replayed, the page plays QRCodeStep.
+const PreferQRCodes = "Prefer: qr-codes"
+
+// QRCodeStep fetches the QR code of one ticket. All codes cost the same to draw.
+var QRCodeStep = Step{{Requests: []Request{{
+	Method: "POST", Path: "/v1/qr-codes", Headers: []string{"Content-Type: application/json"},
+	Body: `{"codes":["ABCDEFGHIJKLMNOPQRSTUVWXYA"]}`,
+}}}}
+
 // Recording has the API calls of a visit. Files finds the console's files, whose names change with every edit.
 type Recording struct {
 	// Arrival shows the programme.
@@ -80,21 +90,21 @@ func Parse(text []byte) (r Recording, err error) {
 	return r, nil
 }
 
-// OfAccount returns r for a guest who has signed in by email, whose page also reads the guest's name.
+// OfAccount returns r for a guest who has signed in by email, whose page also reads the guest's name, and gets the
+// ticket's QR code with the order. TestAccountVisitIsRecorded in test/browser compares that with the console.
 func (r Recording) OfAccount() Recording {
 	r.Arrival = slices.Clone(r.Arrival)
 	afterIdentity := &r.Arrival[1]
 	contact := Request{Method: "GET", Path: "/v1/customers/" + Customer + "/contact?"}
 	afterIdentity.Requests = append(slices.Clip(afterIdentity.Requests), contact)
-	return r
-}
 
-// WithQRCode returns r for a guest who sees the ticket's QR code right after the order. All codes cost the same to draw.
-func (r Recording) WithQRCode() Recording {
-	draw := Request{
-		Method: "POST", Path: "/v1/qr-codes", Headers: []string{"Content-Type: application/json"},
-		Body: `{"codes":["ABCDEFGHIJKLMNOPQRSTUVWXYA"]}`,
-	}
-	r.Confirmation = append(Step{{Requests: []Request{draw}}}, r.Confirmation...)
+	order := r.Order[0].Requests[0]
+	order.Headers = append(slices.Clip(order.Headers), PreferQRCodes)
+	r.Order = Step{{Requests: []Request{order}}}
+
+	// The tickets replace the programme, so the page no longer polls the whole list of events.
+	events := r.BookedPoll.Step[0].Requests[0]
+	events.Path = "/v1/events?limit=1"
+	r.BookedPoll.Step = append(Step{{Requests: []Request{events}}}, r.BookedPoll.Step[1:]...)
 	return r
 }

@@ -1,10 +1,12 @@
 package arrivals
 
 import (
+	"bytes"
 	"context"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -26,6 +28,7 @@ type tab struct {
 	etags       map[string]string // by path
 	bookmark    string
 	nextProbe   time.Time // the earliest
+	lacksQRCode bool      // the order has asked for the ticket's QR code, but its response has none
 }
 
 // load fetches the console's files, if the script has any, and shows the programme.
@@ -145,6 +148,7 @@ func (t *tab) fillIn(recorded []visit.Request) []request {
 			}
 		}
 		requests[i] = request{method: r.Method, path: path, fields: fields, body: strings.Replace(r.Body, visit.Seat, t.seat, 1)}
+		requests[i].keepsBody = slices.Contains(r.Headers, visit.PreferQRCodes)
 	}
 	return requests
 }
@@ -162,8 +166,23 @@ func (t *tab) exchange(requests []request) ([]request, *failure) {
 		if r.bookmark != "" {
 			t.bookmark = r.bookmark
 		}
+		if requests[i].keepsBody {
+			t.lacksQRCode = !bytes.Contains(r.body, []byte(`"qrCodes"`))
+		}
 	}
 	return failuresOf(requests, responses)
+}
+
+// awaitQRCode fetches the ticket's QR code, if the page shows one and the order's response has not included it.
+func (t *tab) awaitQRCode(ctx context.Context) error {
+	t.mu.Lock()
+	isMissing := t.lacksQRCode
+	t.mu.Unlock()
+
+	if !isMissing {
+		return nil
+	}
+	return t.play(ctx, visit.QRCodeStep)
 }
 
 // noteSilence lets a page check its connection, unless a check is running or was recent.

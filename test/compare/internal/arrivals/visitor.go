@@ -152,6 +152,9 @@ func (c *Crowd) buy(ctx context.Context, v *visitor, mapOpening func() visit.Ste
 	}
 	v.err = t.play(ctx, t.script.Order)
 	v.waited = time.Since(clicked) - c.Choose
+	if v.err == nil {
+		v.err = t.awaitQRCode(ctx)
+	}
 	if v.err == nil && len(t.script.Confirmation) > 0 {
 		report(t.play(ctx, t.script.Confirmation[:1]))
 	}
