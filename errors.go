@@ -89,6 +89,7 @@ const (
 	MailOff
 	OutboxFull
 	EventFinished
+	AccountLimit
 	codeCount
 )
 
@@ -254,6 +255,8 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"Too many messages are waiting to be sent, so yours was not accepted. Try again later, with a new idempotency key."},
 	EventFinished: {"event_finished", "Event has finished",
 		"The event has finished, so its guests get no more messages."},
+	AccountLimit: {"account_limit", "Daily limit reached",
+		"This account or email address has reached a daily limit. Try again later, or ask the organiser to book for you."},
 }
 
 // Valid reports whether the code exists.

@@ -22,6 +22,8 @@ type MailStatus struct {
 	Undeliverable int    `json:"undeliverable"` // these are sent when their addresses are corrected
 	Full          bool   `json:"full"`          // more messages may follow from changes that have not been read yet
 	Problem       string `json:"problem"`
+	// SignInProblem is set while a front end sends no sign-in messages to some guests, because a budget is spent.
+	SignInProblem string `json:"signInProblem"`
 }
 
 // IsOn reports whether changes cause messages. While email is paused, they are queued.

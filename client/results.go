@@ -122,6 +122,7 @@ type IdentityView struct {
 	PublicEvents   bool        `json:"publicEvents,omitzero"` // Browse and Types work without a token; set only if none was sent
 	SiteName       string      `json:"siteName,omitempty"`
 	HowToBuy       string      `json:"howToBuy,omitempty"`
+	NoPaidHolds    bool        `json:"noPaidHolds,omitzero"` // this account can't hold seats of paid events, or wait for them
 }
 
 // Revoked is the result of Revoke.

@@ -75,7 +75,7 @@ func (c *Client) do(ctx context.Context, r *request) (*response, error) {
 // An earlier attempt may then still have been applied, for example if the token expired in between.
 func turnedAway(refused *Error) bool {
 	switch refused.Code {
-	case dems.Unauthenticated, dems.ForbiddenRole, dems.ForbiddenOrigin:
+	case dems.Unauthenticated, dems.ForbiddenRole, dems.ForbiddenOrigin, dems.AccountLimit:
 		return refused.Sequence == 0
 	case Refused:
 		return refused.Sequence == 0 && refused.Status == http.StatusForbidden

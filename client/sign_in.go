@@ -26,6 +26,11 @@ type SignIn struct {
 type Account struct {
 	Customer dems.UserID `json:"customerID"`
 	Name     string      `json:"name,omitzero"`
+
+	// These tell namesakes apart, and are set only in Error.Accounts.
+	City      dems.City `json:"city,omitzero"`
+	UpdatedAt time.Time `json:"updatedAt,omitzero"` // when the contact was last written
+	Bookings  *int      `json:"bookings,omitzero"`  // how many events it has booked; nil if no other account has its name
 }
 
 // accountsIn returns the accounts that a problem document lists.
@@ -49,9 +54,22 @@ type AccountToken struct {
 // RequestSignIn has a sign-in code and link sent to email. It needs no token, and requires feature level 10. The user log
 // does not record it.
 func (c *Client) RequestSignIn(ctx context.Context, email string) error {
+	_, err := c.RequestSignInWithReceipt(ctx, email)
+	return err
+}
+
+// SignInReceipt is the result of RequestSignInWithReceipt.
+type SignInReceipt struct {
+	Reply
+	// Warning is set if so many messages were requested that this one may not be sent. Show it to the guest.
+	Warning string `json:"warning"`
+}
+
+// RequestSignInWithReceipt is like RequestSignIn, but also returns the front end's warning, if there is one.
+func (c *Client) RequestSignInWithReceipt(ctx context.Context, email string) (*SignInReceipt, error) {
 	r := &request{method: http.MethodPost, path: "/v1/sign-ins", body: SignIn{Email: email}, user: c.user, harmless: true}
-	_, err := c.do(ctx, r)
-	return explainOlder(err, dems.UpgradeRequired)
+	receipt, err := fetch[SignInReceipt](ctx, c, r)
+	return receipt, explainOlder(err, dems.UpgradeRequired)
 }
 
 // CreateAccountToken exchanges a code or a link for a token, and creates an account if the address has none. It fails

@@ -2,13 +2,13 @@ package frontend
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/reads"
+	"dems/frontend/internal/removal"
 	"dems/frontend/internal/writes"
 )
 
@@ -127,25 +127,7 @@ func (g *guard) removes(ctx context.Context, command dems.Command) bool {
 	}
 
 	reply, err := g.Read(ctx, command.Lookup())
-	if err != nil {
-		return false
-	}
-
-	result := &reply.Result
-	switch command.Op {
-	case dems.ReleaseHold:
-		isReleased := func(h dems.Hold) bool { return h.Event == command.Event && h.OrderID == "" }
-		return slices.ContainsFunc(result.Holds, isReleased)
-	case dems.CancelOrder:
-		return result.Order != nil && (!command.OnlyHeld || result.Order.State == dems.Held)
-	case dems.LeaveWaitlist:
-		return slices.ContainsFunc(result.Waits, func(w dems.Wait) bool { return w.Event == command.Event })
-	}
-
-	// The command cancels a booking or removes an event. With dems.Refuse, an event is removed only if it has neither
-	// bookings nor holds.
-	found := result.Code == dems.OK || result.Code == dems.AmbiguousEventType
-	return found && (command.Bookings != dems.Refuse || result.Event.Booked+result.Event.Held == 0)
+	return err == nil && removal.IsFound(&command, &reply.Result)
 }
 
 // Read implements Cluster.Read.

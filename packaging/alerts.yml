@@ -195,13 +195,13 @@ groups:
 
       - alert: DemsServerProblem
         expr: >-
-          dems_frontend_server_problem{code=~"backups_short|mail_failing|mail_paused|token_ending|certificate_ending|certificate_expired|cannot_join|version_differs|two_servers|crash_loop|requests_failing|repeated_outages"} == 1
+          dems_frontend_server_problem{code=~"backups_short|mail_failing|mail_paused|sign_in_budget_spent|token_ending|certificate_ending|certificate_expired|cannot_join|version_differs|two_servers|crash_loop|requests_failing|repeated_outages"} == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}; see demsctl cluster status."
 
       - alert: DemsServerProblem
-        expr: dems_frontend_server_problem{code=~"renewal_failing|ca_expiring|token_expired|visitors_limited|cannot_restart|keys_differ|duplicate_id|account_key_stale|sign_in_budget_spent"} == 1
+        expr: dems_frontend_server_problem{code=~"renewal_failing|ca_expiring|token_expired|visitors_limited|cannot_restart|keys_differ|duplicate_id|account_key_stale"} == 1
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -46,6 +46,9 @@ func writeMailStatus(page io.Writer, status *client.MailStatus) {
 	if status.Problem != "" {
 		fmt.Fprintln(page, status.Problem)
 	}
+	if status.SignInProblem != "" {
+		fmt.Fprintln(page, status.SignInProblem)
+	}
 }
 
 func mailTestCommand(p *cli.Program) *cobra.Command {

@@ -288,6 +288,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		background = append(background, mailer.Run)
 	}
 	accountKeys := &signin.Keys{Dir: flags.pkiDir}
+	revokedAccounts := new(signin.Revocations)
 	if !flags.noAuthentication {
 		cities := func(ctx context.Context) (dems.Cities, bool) { return core.Cities(ctx) }
 		verifier, err := flags.newVerifier(cities, accountKeys, logger)
@@ -296,6 +297,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		}
 		config.Revoked = func(void map[string]time.Time) {
 			endpoint.Revoke(void)
+			revokedAccounts.Set(void)
 			verifier.SetRevocations(void)
 			watch.tokens.setRevocations(void)
 		}
@@ -308,7 +310,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		return usageError{err}
 	}
 	if !flags.noAuthentication {
-		if watch.accounts, err = flags.addAccounts(core, accountKeys, mailer); err != nil {
+		if watch.accounts, err = flags.addAccounts(core, accountKeys, revokedAccounts, mailer); err != nil {
 			return usageError{err}
 		}
 		background = append(background, watch.accounts.Run)

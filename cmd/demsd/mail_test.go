@@ -101,7 +101,7 @@ func TestFlagsForAccountsNeedNoMailServer(t *testing.T) {
 	if err := flags.check(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := flags.addAccounts(nil, new(signin.Keys), nil); err != nil || !flags.serving.NoPaidHolds {
+	if _, err := flags.addAccounts(nil, new(signin.Keys), nil, nil); err != nil || !flags.serving.NoPaidHolds {
 		t.Errorf("got NoPaidHolds %t and the error %v, want true and none", flags.serving.NoPaidHolds, err)
 	}
 }

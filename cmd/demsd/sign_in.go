@@ -44,13 +44,16 @@ func (f *mailFlags) parseSignInBudget() (int, error) {
 
 // addAccounts lets guests sign in by email, and makes every check of an account's token also check its contact. mailer
 // is nil if this front end sends no mail. The caller must run the service.
-func (f *frontEndFlags) addAccounts(core *frontend.Core, keys *signin.Keys, mailer *mail.Mailer) (*signin.Service, error) {
+func (f *frontEndFlags) addAccounts(
+	core *frontend.Core, keys *signin.Keys, revocations *signin.Revocations, mailer *mail.Mailer,
+) (*signin.Service, error) {
 	budget, err := f.mail.parseSignInBudget()
 	if err != nil {
 		return nil, err
 	}
 	config := signin.Config{
-		Keys: keys, Cluster: accountStore{core}, Budget: budget, NoAccountLimits: f.accounts.noLimits, Logger: f.serving.Logger,
+		Keys: keys, Cluster: accountStore{core}, Revocations: revocations,
+		Budget: budget, NoAccountLimits: f.accounts.noLimits, Logger: f.serving.Logger,
 	}
 	if mailer != nil { // an interface that holds a nil pointer is not nil
 		config.Mailer = mailer

@@ -26,17 +26,24 @@ const flushTimeout = time.Second
 type auditTrail struct {
 	logger *slog.Logger
 	lost   prometheus.Counter
+	limits auditLimits
+	public *publicAccess // knows the clients of proxies
 
 	mu      sync.Mutex
 	lines   [][]any
+	omitted omissions
 	written wait.Signal // closed when the goroutine ends; nil while none runs
 }
 
-func newAuditTrail(config Config) *auditTrail {
-	return &auditTrail{logger: config.Logger, lost: promauto.With(config.Registry).NewCounter(prometheus.CounterOpts{
+func newAuditTrail(config Config, public *publicAccess) *auditTrail {
+	t := &auditTrail{logger: config.Logger, public: public, lost: promauto.With(config.Registry).NewCounter(prometheus.CounterOpts{
 		Name: "dems_frontend_audit_lost_total",
 		Help: "Number of audit trail lines that were dropped because the log could not be written fast enough.",
 	})}
+	if config.limitsAccounts() {
+		t.limits = newAuditLimits()
+	}
+	return t
 }
 
 // note adds a finished request to the trail if it belongs there.
@@ -45,6 +52,11 @@ func (t *auditTrail) note(x *exchange) {
 	if !refused && (x.route == nil || !x.route.audited || x.skipsAudit) {
 		return
 	}
+	if network, _ := t.public.networkOf(x.request); !t.limits.take(x, network.String()) {
+		t.omit(cmp.Or(x.caller(), network.String()))
+		return
+	}
+
 	line := []any{"who", x.caller(), "role", x.who.Role.String(), "token", x.who.TokenID, "address", x.request.RemoteAddr,
 		"method", x.request.Method, "path", x.loggedPath(), "status", x.status, "code", x.code.String(),
 		"sequence", x.header.Get("Dems-Sequence")}
@@ -52,8 +64,13 @@ func (t *auditTrail) note(x *exchange) {
 	if refused {
 		line = append(line, "reason", cmp.Or(access.Reason(x.failure), x.code.Advice()))
 	}
-	line = append(line, "id", x.loggedID())
+	if client, isForwarded, _ := t.public.clientOf(x.request); isForwarded {
+		line = append(line, "client", client.WithZone("").String()) // a zone can be any text
+	}
+	t.enqueue(append(line, "id", x.loggedID()))
+}
 
+func (t *auditTrail) enqueue(line []any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.lines) == maxAuditLines {
@@ -100,6 +117,7 @@ func (t *auditTrail) log(line []any) {
 
 // flush waits until the queued lines have been written, for at most flushTimeout.
 func (t *auditTrail) flush() {
+	t.summarize()
 	t.mu.Lock()
 	written := t.written
 	t.mu.Unlock()

@@ -117,6 +117,8 @@ func (c Config) Validate() error {
 	return err
 }
 
+func (c Config) limitsAccounts() bool { return c.Accounts != nil && c.Accounts.LimitsAccounts() }
+
 // withDefaults returns the configuration with every zero field set.
 func (c Config) withDefaults() Config {
 	if c.Logger == nil {

@@ -35,6 +35,7 @@ type exchange struct {
 	who           access.Identity
 	by            string       // who.Subject(), or the unchecked Dems-User header if authentication is off
 	anonymousFrom netip.Prefix // the client's network, if it browses or signs in without a token
+	provedMailbox string       // the mailbox that a correct code or link was sent to; must never be logged
 	body          any          // nil where the route takes no body
 	isRead        bool         // the body has been read to its end
 	query         url.Values   // the query parameters

@@ -3,6 +3,8 @@ package rest
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"math"
 	"net/http"
 	"net/url"
 	"runtime/debug"
@@ -18,11 +20,14 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/internal/outbox"
+	"dems/frontend/rest/internal/accountlimits"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
 	"dems/frontend/rest/internal/failurecount"
 	"dems/frontend/rest/internal/imports"
+	"dems/internal/program/condition"
+	"dems/internal/ratelimit"
 )
 
 // Every request is checked in the same order, and the first error becomes the response: the route, the method, the
@@ -39,7 +44,8 @@ type Handler struct {
 	metrics   *restMetrics
 	unmatched *failurecount.Route // counts the requests without a route
 	audit     *auditTrail
-	stop      context.CancelFunc // tells streams and imports that the server is shutting down
+	cutOffs   condition.Condition // see logCutOff
+	stop      context.CancelFunc  // tells streams and imports that the server is shutting down
 
 	// These see every request.
 	arrivals      *arrivals
@@ -81,15 +87,23 @@ func assemble(c *fullCluster, config Config) *Handler {
 	cities, gate := newKnownCities(c), admission.New(c.LogIndex, room.visitors)
 	names := newKnownCatalogue(c, cities)
 	advice := &adviser{cluster: c, catalogue: names}
-	signIns := &signInRoutes{service: config.Accounts, cluster: c, cities: cities}
+	signIns := &signInRoutes{service: config.Accounts, cluster: c, cities: cities, schedules: c}
 	callers := &authenticator{
 		check: config.Verify, checkUnattended: config.VerifyUnattended,
 		signIns: config.SignIns, emailSignIn: signIns.describe, faults: config.EnableFaults, cities: cities,
+		noPaidHolds:  config.NoPaidHolds,
 		publicEvents: config.PublicEvents, venue: venue{SiteName: config.SiteName, HowToBuy: config.HowToBuy},
 	}
 
+	public := newPublicAccess(&config, gate)
+	audit := newAuditTrail(config, public)
+	// The routes that customers can use reach the nodes only through this.
+	limited := accountlimits.New(accountlimits.Config{
+		Nodes: c, NoLimits: !config.limitsAccounts(), NoPaidHolds: config.NoPaidHolds, Omitted: audit.omit,
+	})
+
 	streams := batch.NewServer(batch.Config{
-		Cluster: c, Adviser: advice, Names: names, Verify: config.Verify, Open: gate.Gauge(admission.Streams),
+		Cluster: limited, Adviser: advice, Names: names, Verify: config.Verify, Open: gate.Gauge(admission.Streams),
 		Deadline: config.Deadline, Running: running, Now: config.Now, Logger: config.Logger,
 	}, config.Registry)
 
@@ -114,7 +128,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	consumers.register(config.Registry, gate)
 
 	watch := newTroubleWatch(c.Status, config)
-	contacts := &contactRoutes{reader: c, writer: c, catalogue: names, changed: signIns.contactChanged}
+	contacts := &contactRoutes{reader: c, writer: limited, catalogue: names, changed: signIns.contactChanged}
 	c.Observe(func(canWrite bool) []cluster.Problem {
 		return slices.Concat(watch.observe(canWrite), room.problems(), unsent.Problems())
 	})
@@ -127,15 +141,15 @@ func assemble(c *fullCluster, config Config) *Handler {
 	admin := &administration{cluster: c, catalogue: names, now: config.Now}
 	return &Handler{
 		config: config, router: mux.NewRouter().UseEncodedPath(), routes: make(map[*mux.Route]*route),
-		metrics: newRESTMetrics(config.Registry, gate.Gauge(admission.Requests)), audit: newAuditTrail(config), stop: shutDown,
+		metrics: newRESTMetrics(config.Registry, gate.Gauge(admission.Requests)), audit: audit, stop: shutDown,
 
 		origins: &originPolicy{
 			named: config.Origins, protection: protection, authenticates: config.Verify != nil,
 		},
-		authenticator: callers, public: newPublicAccess(&config, gate), gate: gate, adviser: advice,
+		authenticator: callers, public: public, gate: gate, adviser: advice,
 		arrivals: newArrivals(config, room),
 
-		operations: &operations{cluster: c.Cluster, schedules: c, catalogue: names, adviser: advice},
+		operations: &operations{cluster: limited, schedules: limited, catalogue: names, adviser: advice},
 		browser:    newBrowser(c, config.Deadline, names, callers),
 		batches:    &batchRoute{streams: streams, catalogue: names, deadline: config.Deadline},
 		imports:    &importRoutes{server: uploads, catalogue: names, authenticator: callers, deadline: config.Deadline},
@@ -148,7 +162,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		qrScans:    &qrScans{authenticator: callers},
 		searches:   &ticketSearches{cluster: c, catalogue: names},
 		contacts:   contacts,
-		mail:       &mailRoutes{outbox: unsent, contacts: contacts, catalogue: names},
+		mail:       &mailRoutes{outbox: unsent, contacts: contacts, catalogue: names, trouble: watch},
 		signIns:    signIns,
 		doorLists:  newDoorLists(c, names, config.Now),
 		backups:    &backups{cluster: c},
@@ -257,7 +271,7 @@ func (h *Handler) dispatch(x *exchange) error {
 	_ = http.NewResponseController(x.writer).SetReadDeadline(time.Time{})
 	ctx := x.request.Context()
 	if x.token != "" {
-		ctx = access.WithBearer(ctx, x.token)
+		ctx = accountlimits.WithCaller(access.WithBearer(ctx, x.token), &x.who)
 	}
 	timely, cancel := context.WithTimeout(ctx, h.config.Deadline)
 	defer cancel()
@@ -359,8 +373,7 @@ func (h *Handler) methodsOf(request *http.Request) (methods []string) {
 func (h *Handler) fail(x *exchange, err error) {
 	x.failure = err
 	if x.begun {
-		h.config.Logger.Info("a response was cut off before its end", "id", x.loggedID(), "path", x.loggedPath(), "bytes", x.sent,
-			"remote", x.request.RemoteAddr, "error", err)
+		h.logCutOff(x)
 		panic(http.ErrAbortHandler) // abort, so that the client notices that the response is incomplete
 	}
 	failure, ok := errors.AsType[*dems.Error](err)
@@ -375,7 +388,22 @@ func (h *Handler) fail(x *exchange, err error) {
 			"path", x.loggedPath(), "error", err)
 		failure = &dems.Error{Code: dems.Internal}
 	}
+	if refusal, isLimit := errors.AsType[*ratelimit.Refusal](err); isLimit {
+		x.header.Set("Retry-After", strconv.Itoa(int(math.Ceil(refusal.Wait.Seconds()))))
+	}
 	x.problem(h.adviser.DetailOf(failure), &dems.Result{Code: failure.Code, Item: failure.Item})
+}
+
+// logCutOff logs a response that has failed after it began. Anybody can cause that by disconnecting, so guests and
+// anonymous callers share one line a minute.
+func (h *Handler) logCutOff(x *exchange) {
+	const message = "a response was cut off before its end"
+	facts := []any{"id", x.loggedID(), "path", x.loggedPath(), "bytes", x.sent, "remote", x.request.RemoteAddr, "error", x.failure}
+	if isStranger := x.who.Account != "" || x.by == ""; isStranger && h.config.limitsAccounts() {
+		h.cutOffs.Occur(h.config.Logger, slog.LevelInfo, message, facts...)
+	} else {
+		h.config.Logger.Info(message, facts...)
+	}
 }
 
 // finish sends the response, even after a panic, and records it in the metrics and logs. It closes the request's pass

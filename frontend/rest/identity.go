@@ -21,6 +21,7 @@ type authenticator struct {
 	faults          bool // Config.EnableFaults
 	cities          *knownCities
 
+	noPaidHolds  bool // Config.NoPaidHolds
 	publicEvents bool // Config.PublicEvents
 	venue        venue
 }
@@ -115,7 +116,8 @@ type identityBody struct {
 	Name           string    `json:"name,omitzero"`  // of the other roles
 	Role           string    `json:"role,omitzero"`
 	Expires        time.Time `json:"expires,omitzero"`
-	Account        bool      `json:"account,omitzero"` // the caller has signed in by email
+	Account        bool      `json:"account,omitzero"`     // the caller has signed in by email
+	NoPaidHolds    bool      `json:"noPaidHolds,omitzero"` // the caller can't hold seats of paid events, or wait for them
 
 	Faults  bool            `json:"faults,omitzero"`  // /v1/faults is served, and the caller may use it
 	SignIns []access.SignIn `json:"signIns,omitzero"` // where a web page can get a token
@@ -148,6 +150,7 @@ func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 	body.venue = a.venue
 	body.emailSignIn = a.emailSignIn()
 	body.Account = x.who.Account != ""
+	body.NoPaidHolds = body.Account && a.noPaidHolds
 	body.Faults = a.faults && x.who.Role == access.Operator
 	return x.encode(body)
 }

@@ -26,6 +26,7 @@ type mailRoutes struct {
 	outbox    *outbox.Outbox
 	contacts  *contactRoutes
 	catalogue *knownCatalogue
+	trouble   *troubleWatch
 }
 
 // outboxReader is a cluster that has an outbox; see frontend.Core.Outbox.
@@ -55,7 +56,14 @@ func (m *mailRoutes) routes() []route {
 }
 
 func (m *mailRoutes) status(ctx context.Context, x *exchange) error {
-	return x.answer(m.outbox.Status(ctx))
+	status, err := m.outbox.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return x.encode(struct {
+		outbox.Status
+		SignInProblem string `json:"signInProblem,omitzero"`
+	}{status, m.trouble.signInProblem(ctx)})
 }
 
 // mailSwitchBody is the body of POST /v1/mail/start and /v1/mail/stop.

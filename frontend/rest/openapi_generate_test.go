@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/frontend/rest/internal/accountlimits"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/openapi"
 )
@@ -96,6 +97,9 @@ func codesOf(r *route) []dems.Code {
 	codes := append(r.op.Refusals(), dems.MalformedRequest, dems.Internal, dems.ForbiddenOrigin)
 	if strings.HasPrefix(r.path, "/v1/") {
 		codes = append(codes, dems.RateLimited)
+	}
+	if accountlimits.CanBook(r.op) {
+		codes = append(codes, dems.AccountLimit)
 	}
 	if r.may != everybody {
 		codes = append(codes, dems.ForbiddenRole)

@@ -71,24 +71,29 @@ func (p *publicAccess) warnOfProxy(network netip.Prefix) {
 
 // networkOf returns the client's address as a prefix, and whether it may really be that of a proxy. An IPv6 address is cut
 // to 64 bits, because a single client usually controls a whole /64.
-//
-// X-Forwarded-For is trusted with Config.SharedAddress, and on loopback connections, which are assumed to come from a
-// local proxy. The proxies have appended its last p.hops addresses, whereas the client can forge the others.
 func (p *publicAccess) networkOf(request *http.Request) (network netip.Prefix, mayBeProxy bool) {
-	mayBeProxy = true
-	address := parseAddress(request.RemoteAddr)
-	if p.behindProxy || address.IsLoopback() {
-		if forwarded, hasEarlier := forwardedFor(request, p.hops); forwarded.IsValid() {
-			address = forwarded
-			mayBeProxy = hasEarlier || address.IsPrivate() || address.IsLoopback()
-		}
-	}
+	address, isForwarded, hasEarlier := p.clientOf(request)
+	mayBeProxy = !isForwarded || hasEarlier || address.IsPrivate() || address.IsLoopback()
 
 	if !address.IsValid() {
 		address = netip.IPv6Unspecified()
 	}
 	network, _ = address.Prefix(min(address.BitLen(), 64))
 	return network, mayBeProxy
+}
+
+// clientOf returns the client's address, whether a proxy has forwarded it, and whether that header lists others before it.
+//
+// X-Forwarded-For is trusted with Config.SharedAddress, and on loopback connections, which are assumed to come from a
+// local proxy. The proxies have appended its last p.hops addresses, whereas the client can forge the others.
+func (p *publicAccess) clientOf(request *http.Request) (address netip.Addr, isForwarded, hasEarlier bool) {
+	address = parseAddress(request.RemoteAddr)
+	if p.behindProxy || address.IsLoopback() {
+		if forwarded, hasEarlier := forwardedFor(request, p.hops); forwarded.IsValid() {
+			return forwarded, true, hasEarlier
+		}
+	}
+	return address, false, false
 }
 
 // forwardedFor returns the address at the position hops from the end of X-Forwarded-For, and whether others precede it.

@@ -25,25 +25,30 @@ const (
 	// signInDuration is the least time that an accepted sign-in takes. It hides the small difference in work between an
 	// address with an account and one without.
 	signInDuration = 50 * time.Millisecond
+
+	signInWarning = "Very many sign-in messages have been requested, so this one may not be sent. If it does not arrive, " +
+		"try again later, or contact the organiser."
 )
 
 // accountService is the part of signin.Service that the routes use.
 type accountService interface {
 	SendsMail() bool
 	PrivacyURL() string
-	Request(ctx context.Context, visit signin.Visit, network netip.Prefix, yield func()) error
-	CheckCode(address contact.Address, code string, network netip.Prefix) error
-	OpenLink(link string) (signin.Visit, error)
+	LimitsAccounts() bool
+	Request(ctx context.Context, visit signin.Visit, network netip.Prefix, yield func()) (signin.Receipt, error)
+	CheckCode(ctx context.Context, address contact.Address, code string, network netip.Prefix) (signin.Proof, error)
+	OpenLink(ctx context.Context, link string) (signin.Proof, error)
 	Accounts(ctx context.Context, address contact.Address, choice signin.Choice) ([]cluster.Contact, error)
-	Issue(account cluster.Contact) (token string, expires time.Time, err error)
+	Issue(account cluster.Contact, proof signin.Proof) (token string, expires time.Time, err error)
 	Forget(customer dems.UserID)
 }
 
 // signInRoutes serves signing in by email.
 type signInRoutes struct {
-	service accountService // Config.Accounts; may be nil
-	cluster standingSource
-	cities  *knownCities
+	service   accountService // Config.Accounts; may be nil
+	cluster   standingSource
+	cities    *knownCities
+	schedules peeker
 }
 
 func (s *signInRoutes) routes() []route {
@@ -136,14 +141,22 @@ func (s *signInRoutes) request(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
-	if err := s.service.Request(ctx, visit, x.anonymousFrom, x.pass.Close); err != nil {
+	receipt, err := s.service.Request(ctx, visit, x.anonymousFrom, x.pass.Close)
+	if err != nil {
 		return err
 	}
 
 	x.pass.Close() // others behind the same address need not wait, too
 	wait.For(ctx, time.Until(due))
 	x.status = http.StatusAccepted
-	return x.encode(outcome{Outcome: "accepted"})
+	body := struct {
+		Outcome string `json:"outcome"`
+		Warning string `json:"warning,omitzero"`
+	}{Outcome: "accepted"}
+	if receipt.MayNotArrive {
+		body.Warning = signInWarning
+	}
+	return x.encode(body)
 }
 
 // issue exchanges a code or a link for a token.
@@ -152,11 +165,13 @@ func (s *signInRoutes) issue(ctx context.Context, x *exchange) error {
 		return err
 	}
 	body := x.body.(*accountTokenBody)
-	visit, err := s.prove(x, body)
+	proof, err := s.prove(ctx, x, body)
 	if err != nil {
 		x.skipsAudit = errors.Is(err, dems.RateLimited) // no code was checked
 		return err
 	}
+	visit := proof.Visit
+	x.provedMailbox = visit.Address.Mailbox()
 	choice, err := s.parseChoice(ctx, body, visit)
 	if err != nil {
 		return err
@@ -169,11 +184,11 @@ func (s *signInRoutes) issue(ctx context.Context, x *exchange) error {
 	case err != nil:
 		return err
 	case len(accounts) > 1:
-		return askGuest(x, dems.SeveralAccounts, visit, accounts)
+		return askGuest(x, dems.SeveralAccounts, visit, s.describeChoices(ctx, accounts))
 	}
 
 	account := accounts[0]
-	token, expires, err := s.service.Issue(account)
+	token, expires, err := s.service.Issue(account, proof)
 	x.auditFields = []any{"customer", account.Customer.String()}
 	return x.answer(struct {
 		Token   string    `json:"token"`
@@ -183,20 +198,20 @@ func (s *signInRoutes) issue(ctx context.Context, x *exchange) error {
 	}{token, expires, accountBody{account.Customer, account.Name}, signInBodyOf(visit)}, err)
 }
 
-// prove checks the code or the link in body, and returns what it was sent for.
-func (s *signInRoutes) prove(x *exchange, body *accountTokenBody) (signin.Visit, error) {
+// prove checks the code or the link in body.
+func (s *signInRoutes) prove(ctx context.Context, x *exchange, body *accountTokenBody) (signin.Proof, error) {
 	switch {
 	case body.Link != "" && body.Email == "" && body.Code == "":
-		return s.service.OpenLink(body.Link)
+		return s.service.OpenLink(ctx, body.Link)
 	case body.Link != "" || body.Email == "" || body.Code == "":
-		return signin.Visit{}, api.Malformed("Send either email and code, or link.")
+		return signin.Proof{}, api.Malformed("Send either email and code, or link.")
 	}
 
 	address, err := contact.ParseAddress(body.Email)
 	if err != nil {
-		return signin.Visit{}, err
+		return signin.Proof{}, err
 	}
-	return signin.Visit{Address: address}, s.service.CheckCode(address, body.Code, x.anonymousFrom)
+	return s.service.CheckCode(ctx, address, body.Code, x.anonymousFrom)
 }
 
 func (s *signInRoutes) parseChoice(ctx context.Context, body *accountTokenBody, visit signin.Visit) (choice signin.Choice, err error) {
@@ -234,17 +249,14 @@ func (s *signInRoutes) homeCity(ctx context.Context, text string, visit signin.V
 }
 
 // askGuest responds with the error code, and with what a page needs to ask the guest for a name or for one of accounts.
-func askGuest(x *exchange, code dems.Code, visit signin.Visit, accounts []cluster.Contact) error {
+func askGuest(x *exchange, code dems.Code, visit signin.Visit, accounts []accountChoice) error {
 	x.code = code
 	x.status = api.StatusOf(code)
 	body := struct {
 		dems.Problem
-		Email    string        `json:"email"`
-		Accounts []accountBody `json:"accounts,omitzero"`
-	}{Problem: code.Problem(x.status, ""), Email: visit.Address.Typed}
-	for _, account := range accounts {
-		body.Accounts = append(body.Accounts, accountBody{account.Customer, account.Name})
-	}
+		Email    string          `json:"email"`
+		Accounts []accountChoice `json:"accounts,omitzero"`
+	}{Problem: code.Problem(x.status, ""), Email: visit.Address.Typed, Accounts: accounts}
 
 	err := x.encode(body)
 	x.header.Set("Content-Type", "application/problem+json")

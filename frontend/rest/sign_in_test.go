@@ -22,22 +22,33 @@ func (fakeAccounts) Standing() frontend.Standing {
 	return frontend.Standing{Level: cluster.MaxLevel, InTouch: true}
 }
 
-func (fakeAccounts) SendsMail() bool                                                   { return false }
-func (fakeAccounts) PrivacyURL() string                                                { return "" }
-func (fakeAccounts) Forget(dems.UserID)                                                {}
-func (fakeAccounts) Request(context.Context, signin.Visit, netip.Prefix, func()) error { return nil }
-func (fakeAccounts) CheckCode(contact.Address, string, netip.Prefix) error             { return nil }
+func (fakeAccounts) SendsMail() bool      { return false }
+func (fakeAccounts) PrivacyURL() string   { return "" }
+func (fakeAccounts) LimitsAccounts() bool { return true }
+func (fakeAccounts) Forget(dems.UserID)   {}
 
-func (fakeAccounts) OpenLink(link string) (visit signin.Visit, err error) {
-	err = visit.Event.UnmarshalText([]byte(link))
-	return visit, err
+func (fakeAccounts) Request(context.Context, signin.Visit, netip.Prefix, func()) (signin.Receipt, error) {
+	return signin.Receipt{}, nil
+}
+
+func (fakeAccounts) CheckCode(_ context.Context, address contact.Address, _ string, _ netip.Prefix) (signin.Proof, error) {
+	return signin.Proof{Visit: signin.Visit{Address: address}}, nil
+}
+
+func (fakeAccounts) OpenLink(_ context.Context, link string) (proof signin.Proof, _ error) {
+	if proof.Event.UnmarshalText([]byte(link)) != nil {
+		return proof, &dems.Error{Code: dems.InvalidSignInCode}
+	}
+	return proof, nil
 }
 
 func (fakeAccounts) Accounts(_ context.Context, _ contact.Address, choice signin.Choice) ([]cluster.Contact, error) {
 	return []cluster.Contact{{Contact: dems.Contact{Customer: dems.UserID{City: choice.City, Role: dems.Customer, Name: "new"}}}}, nil
 }
 
-func (fakeAccounts) Issue(cluster.Contact) (string, time.Time, error) { return "token", restTime, nil }
+func (fakeAccounts) Issue(cluster.Contact, signin.Proof) (string, time.Time, error) {
+	return "token", restTime, nil
+}
 
 // No error may quote the address. A new account's city is the requested one, or that of the link's event, or else the
 // cluster's first (MTL).

@@ -36,6 +36,7 @@ type troubleWatch struct {
 	logger   *slog.Logger
 	isRaised atomic.Bool                       // the state of the alarm after the last call of assess
 	outages  atomic.Pointer[[]cluster.Problem] // the RepeatedOutages problem, if any, after that call
+	spent    atomic.Pointer[string]            // see signInProblem
 
 	alarmLog, failuresLog condition.Condition
 
@@ -76,9 +77,27 @@ func (w *troubleWatch) assess(ctx context.Context) (sentence string, isRaised bo
 		w.sentence = trouble.Sentence(status)
 		w.isRaised.Store(w.alarm.Note(status, w.at))
 		w.outages.Store(new(w.alarm.Problems()))
+		w.spent.Store(new(describeSpentBudget(status)))
 		w.log(status)
 	}
 	return w.sentence, w.isRaised.Load()
+}
+
+// signInProblem says which front end has spent a budget for sign-in messages, or returns "".
+func (w *troubleWatch) signInProblem(ctx context.Context) string {
+	w.assess(ctx)
+	return *w.spent.Load()
+}
+
+func describeSpentBudget(status cluster.Status) string {
+	for _, frontEnd := range status.FrontEnds {
+		for _, problem := range frontEnd.Problems.All() {
+			if problem.Code == cluster.SignInBudgetSpent {
+				return "Front end " + frontEnd.ID + " is not sending all sign-in messages. " + problem.Detail
+			}
+		}
+	}
+	return ""
 }
 
 // observe returns the problems that the REST layer adds to the status.

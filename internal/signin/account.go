@@ -12,37 +12,63 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/contact"
+	"dems/internal/wait"
 )
 
 var errTooManyGuesses = dems.Errorf(dems.RateLimited, "Too many wrong codes were entered. Open the link in the message, or wait a minute.")
 
-// CheckCode returns an error unless code was sent to address, and is still valid. network is the requester's.
-func (s *Service) CheckCode(address contact.Address, code string, network netip.Prefix) error {
-	active, id, err := s.keyAndCluster()
-	switch {
-	case err != nil:
-		return err
-	case !s.limits.takeGuess(network, address.Canonical):
-		return errTooManyGuesses
-	case !active.acceptsCode(id, address.Canonical, code, time.Now()):
-		return &dems.Error{Code: dems.InvalidSignInCode}
-	}
-	s.limits.refundGuess(network, address.Canonical)
-	return nil
+// Proof shows that a guest has received a message.
+type Proof struct {
+	Visit
+	Sent time.Time // the message was not sent before this time
 }
 
-// OpenLink returns the visit for which link was sent. A link can't be guessed, so it has no limit, and works even if
-// somebody on the same network has used up the guesses.
-func (s *Service) OpenLink(link string) (Visit, error) {
+// CheckCode returns an error unless code was sent to address, and is still valid. network is the requester's.
+func (s *Service) CheckCode(ctx context.Context, address contact.Address, code string, network netip.Prefix) (Proof, error) {
 	active, id, err := s.keyAndCluster()
 	if err != nil {
-		return Visit{}, err
+		return Proof{}, err
 	}
-	visit, isValid := active.open(id, link, time.Now())
+	// The guess is counted before the code is checked, so that simultaneous guesses can't exceed the limits.
+	guesses := s.limits.ofGuesses(network, address)
+	if guesses.Take(1) > 0 {
+		return Proof{}, errTooManyGuesses
+	}
+
+	revoked, err := s.revocationOf(ctx, address)
+	if err != nil {
+		guesses.Refund(1)
+		return Proof{}, err
+	}
+	sent, isValid := active.acceptsCode(codeSubject{cluster: id, address: address.Canonical, revoked: revoked}, code, time.Now())
 	if !isValid {
-		return Visit{}, dems.Errorf(dems.InvalidSignInCode, "The sign-in link is incomplete or has expired. Ask for a new one.")
+		return Proof{}, &dems.Error{Code: dems.InvalidSignInCode}
 	}
-	return visit, nil
+	guesses.Refund(1)
+	return Proof{Visit: Visit{Address: address}, Sent: sent}, nil
+}
+
+var errInvalidLink = dems.Errorf(dems.InvalidSignInCode, "The sign-in link is incomplete or has expired. Ask for a new one.")
+
+// OpenLink returns an error unless link is valid. A link can't be guessed, so it has no limit, and works even if somebody
+// on the same network has used up the guesses.
+func (s *Service) OpenLink(ctx context.Context, link string) (Proof, error) {
+	active, id, err := s.keyAndCluster()
+	if err != nil {
+		return Proof{}, err
+	}
+	visit, made, isValid := active.open(id, link, time.Now())
+	if !isValid {
+		return Proof{}, errInvalidLink
+	}
+
+	switch revoked, err := s.revocationOf(ctx, visit.Address); {
+	case err != nil:
+		return Proof{}, err
+	case made.Before(revoked):
+		return Proof{}, errInvalidLink
+	}
+	return Proof{Visit: visit, Sent: made}, nil
 }
 
 // Choice says which account a guest wants.
@@ -69,7 +95,12 @@ func (s *Service) Accounts(ctx context.Context, address contact.Address, choice 
 	}
 
 	// PreconditionFailed means that a simultaneous attempt has created the account. The second read finds either one.
-	err = s.config.Cluster.Apply(ctx, contact.AddAccount(newCustomerID(choice.City), choice.Name, address, time.Now()))
+	err = s.limits.createAccount(address, func() error {
+		// An unknown outcome isn't counted, so a caller must not be able to cause one by disconnecting.
+		ctx, cancel := wait.OnlyDeadline(ctx)
+		defer cancel()
+		return s.config.Cluster.Apply(ctx, contact.AddAccount(newCustomerID(choice.City), choice.Name, address, time.Now()))
+	})
 	if err != nil && !errors.Is(err, dems.PreconditionFailed) {
 		return nil, err
 	}

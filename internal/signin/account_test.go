@@ -21,10 +21,10 @@ func TestCodeAndLinkWorkOnlyForTheirAddressAndTime(t *testing.T) {
 			t.Errorf("%s got the code %q", sent.To, code)
 		}
 		for _, other := range []string{"bob@example.org", "a.nn@example.org", "ann+1@example.org"} {
-			s.expect("the code for "+other, f.CheckCode(s.address(other), code, home), dems.InvalidSignInCode)
+			s.expect("the code for "+other, s.check(f, s.address(other), code, home), dems.InvalidSignInCode)
 		}
 		for _, damaged := range []string{link[:len(link)-4], link + "AAAA", "", "?"} {
-			_, err := f.OpenLink(damaged)
+			_, err := f.OpenLink(t.Context(), damaged)
 			s.expect("a damaged link", err, dems.InvalidSignInCode)
 		}
 
@@ -34,8 +34,8 @@ func TestCodeAndLinkWorkOnlyForTheirAddressAndTime(t *testing.T) {
 			want  dems.Code
 		}{{0, dems.OK}, {30 * time.Minute, dems.OK}, {time.Second, dems.InvalidSignInCode}} {
 			time.Sleep(step.pause)
-			s.expect("the code", second.CheckCode(ann, code, home), step.want)
-			visit, err := second.OpenLink(link)
+			s.expect("the code", s.check(second, ann, code, home), step.want)
+			visit, err := second.OpenLink(t.Context(), link)
 			s.expect("the link", err, step.want)
 			if err == nil && visit.Address.Canonical != ann.Canonical {
 				t.Errorf("the link is for %v, want %v", visit.Address, ann)
@@ -52,7 +52,7 @@ func TestCodeAndLinkWorkOnlyWithTheirKeyAndCluster(t *testing.T) {
 	live, rehearsal := cluster.ID{1}, cluster.ID{2}
 	var visit Visit
 	visit.Address.Typed = "ann@example.org"
-	code, link := ours.code(live, "ann@example.org", now), ours.seal(live, visit, now)
+	code, link := ours.code(codeSubject{cluster: live, address: "ann@example.org"}, now), ours.seal(live, visit, now)
 
 	for name, c := range map[string]struct {
 		key  *key
@@ -63,8 +63,9 @@ func TestCodeAndLinkWorkOnlyWithTheirKeyAndCluster(t *testing.T) {
 		"another key":     {theirs, live, false},
 		"another cluster": {ours, rehearsal, false},
 	} {
-		_, opens := c.key.open(c.id, link, now)
-		if accepts := c.key.acceptsCode(c.id, "ann@example.org", code, now); accepts != c.want || opens != c.want {
+		_, _, opens := c.key.open(c.id, link, now)
+		_, accepts := c.key.acceptsCode(codeSubject{cluster: c.id, address: "ann@example.org"}, code, now)
+		if accepts != c.want || opens != c.want {
 			t.Errorf("%s: the code works: %t, the link: %t, want %t", name, accepts, opens, c.want)
 		}
 	}
@@ -84,7 +85,8 @@ func TestMessageHasNoTextFromTheRequester(t *testing.T) {
 	run(t, func(s *site, f frontEnd) {
 		visit := Visit{Address: s.address("send-money@example.org")}
 		s.must(visit.Event.UnmarshalText([]byte("send-money/TOR:send-money")))
-		s.must(f.Request(t.Context(), visit, home, nil))
+		_, err := f.Request(t.Context(), visit, home, nil)
+		s.must(err)
 
 		sent := s.takeMessages()[0]
 		secret, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(linkIn(sent), "https://tickets.example.org/#sign-in="))
@@ -92,7 +94,7 @@ func TestMessageHasNoTextFromTheRequester(t *testing.T) {
 		if strings.Contains(sent.Subject+sent.Text+sent.HTML+string(secret), "money") {
 			t.Errorf("the message or its link has the requester's words:\n%s", sent.Text)
 		}
-		if got, err := f.OpenLink(linkIn(sent)); got != visit {
+		if got, err := f.OpenLink(t.Context(), linkIn(sent)); got.Visit != visit {
 			t.Errorf("the link returns %v, %v, want %v", got, err, visit)
 		}
 	})

@@ -39,7 +39,7 @@ var (
 
 // bindings caches the current binding of each account that is in use (see key.binding). It holds no names or addresses.
 type bindings struct {
-	read    func(context.Context, []dems.UserID) (map[dems.UserID]string, error)
+	read    func(context.Context, []dems.UserID) (map[dems.UserID]binding, error)
 	queued  wait.Signal // there is a lookup
 	awaited wait.Signal // a request waits for a lookup
 
@@ -48,36 +48,42 @@ type bindings struct {
 	lookups []*lookup // not begun yet, so each will see every change made so far
 }
 
+// binding is what the check of a token needs from its account's contact.
+type binding struct {
+	claim   string // see key.binding
+	mailbox string // see access.Identity.Mailbox
+}
+
 type cachedBinding struct {
-	binding string
-	readAt  time.Time // when its read began
+	binding
+	readAt time.Time // when its read began
 }
 
 // lookup is one read for many requests.
 type lookup struct {
 	customers map[dems.UserID]struct{}
 	done      chan struct{} // closed when found and err are set
-	found     map[dems.UserID]string
+	found     map[dems.UserID]binding
 	err       error
 }
 
-func newBindings(read func(context.Context, []dems.UserID) (map[dems.UserID]string, error)) *bindings {
+func newBindings(read func(context.Context, []dems.UserID) (map[dems.UserID]binding, error)) *bindings {
 	return &bindings{read: read, queued: wait.NewSignal(), awaited: wait.NewSignal(), cached: map[dems.UserID]cachedBinding{}}
 }
 
-// check returns an error unless binding is that of customer. Only a new read can reject it, because another front end may
-// have issued the token after the cache was filled.
-func (b *bindings) check(customer dems.UserID, binding string) error {
+// check returns the mailbox of customer, or an error if claim is not that of its binding. Only a new read can reject claim,
+// because another front end may have issued the token after the cache was filled.
+func (b *bindings) check(customer dems.UserID, claim string) (mailbox string, _ error) {
 	b.mu.Lock()
 	cached := b.cached[customer]
 	b.mu.Unlock()
 
-	wasRight, age := cached.binding == binding, time.Since(cached.readAt)
+	wasRight, age := cached.claim == claim, time.Since(cached.readAt)
 	if wasRight && age < bindingLifetime {
 		if age >= refreshAge {
 			b.enqueue(customer)
 		}
-		return nil
+		return cached.mailbox, nil
 	}
 
 	patience := readTimeout
@@ -86,21 +92,21 @@ func (b *bindings) check(customer dems.UserID, binding string) error {
 	}
 	current, isRead := b.await(customer, patience)
 	switch {
-	case isRead && current != binding:
-		return errAccountEnded
+	case isRead && current.claim != claim:
+		return "", errAccountEnded
 	case isRead:
-		return nil
+		return current.mailbox, nil
 	case wasRight: // like the revocations, the last known state applies during an outage
-		return nil
+		return cached.mailbox, nil
 	}
-	return errNotChecked // not Unauthenticated, which would make the console discard the token
+	return "", errNotChecked // not Unauthenticated, which would make the console discard the token
 }
 
-// await reads the binding of customer, which is "" for anybody but an account.
-func (b *bindings) await(customer dems.UserID, patience time.Duration) (binding string, isRead bool) {
+// await reads the binding of customer, which is zero for anybody but an account.
+func (b *bindings) await(customer dems.UserID, patience time.Duration) (_ binding, isRead bool) {
 	next := b.enqueue(customer)
 	if next == nil {
-		return "", false
+		return binding{}, false
 	}
 	b.awaited.Set()
 
@@ -108,7 +114,7 @@ func (b *bindings) await(customer dems.UserID, patience time.Duration) (binding 
 	case <-next.done:
 		return next.found[customer], next.err == nil
 	case <-time.After(patience):
-		return "", false
+		return binding{}, false
 	}
 }
 
@@ -181,8 +187,8 @@ func (b *bindings) store(result *lookup, readAt time.Time) {
 	}
 	// The keys come from the tokens. Those in result.found may share their memory with the names in the nodes' response.
 	for customer := range result.customers {
-		if binding, isAccount := result.found[customer]; isAccount {
-			b.cached[customer] = cachedBinding{binding, readAt}
+		if found, isAccount := result.found[customer]; isAccount {
+			b.cached[customer] = cachedBinding{found, readAt}
 		}
 	}
 }

@@ -26,27 +26,41 @@ const (
 // crockford is the base 32 alphabet that lacks I, L, O and U.
 var crockford = base32.NewEncoding("0123456789ABCDEFGHJKMNPQRSTVWXYZ")
 
-// code returns the code for the canonical address in the minute of now, as a message shows it. Codes and links depend
-// on the cluster's id, because a rehearsal can have the same keys, and send its mail to a mailbox that testers share.
-func (k *key) code(id cluster.ID, address string, now time.Time) string {
-	code := k.plainCode(id, address, now)
+// codeSubject is what a code depends on, besides the key and the time.
+type codeSubject struct {
+	// cluster matters to codes and links, because a rehearsal can have the same keys, and send its mail to a mailbox that
+	// testers share.
+	cluster cluster.ID
+	address string    // canonical
+	revoked time.Time // see Service.revocationOf
+}
+
+// code returns the code for subject in the minute of now, as a message shows it.
+func (k *key) code(subject codeSubject, now time.Time) string {
+	code := k.plainCode(subject, now)
 	return code[:codeLength/2] + "-" + code[codeLength/2:]
 }
 
-func (k *key) plainCode(id cluster.ID, address string, now time.Time) string {
-	minute := binary.BigEndian.AppendUint64(nil, uint64(now.Unix()/60))
-	return crockford.EncodeToString(keyedHash(k.codes, slices.Concat(id[:], minute, []byte(address))))[:codeLength]
+func (k *key) plainCode(subject codeSubject, now time.Time) string {
+	minute := now.Unix() / 60
+	text := slices.Concat(subject.cluster[:], binary.BigEndian.AppendUint64(nil, uint64(minute)), []byte(subject.address))
+	if minute <= subject.revoked.Unix()/60 {
+		// This changes all codes that were sent before the revocation, and yet allows a new one in the same minute.
+		text = binary.BigEndian.AppendUint64(append(text, 0), uint64(subject.revoked.UnixMilli()))
+	}
+	return crockford.EncodeToString(keyedHash(k.codes, text))[:codeLength]
 }
 
-// acceptsCode reports whether typed is a code for the canonical address that is valid at now.
-func (k *key) acceptsCode(id cluster.ID, address, typed string, now time.Time) bool {
+// acceptsCode reports whether typed is a code for subject that is valid at now, and returns the earliest time at which it
+// can have been sent.
+func (k *key) acceptsCode(subject codeSubject, typed string, now time.Time) (sent time.Time, isValid bool) {
 	code := []byte(normalizeCode(typed))
 	for age := -clockSkew; age <= proofLifetime; age += time.Minute {
-		if hmac.Equal(code, []byte(k.plainCode(id, address, now.Add(-age)))) {
-			return true
+		if made := now.Add(-age); hmac.Equal(code, []byte(k.plainCode(subject, made))) {
+			return later(made.Truncate(time.Minute), subject.revoked), true
 		}
 	}
-	return false
+	return time.Time{}, false
 }
 
 // normalizeCode undoes what happens to a code when it is typed or pasted.

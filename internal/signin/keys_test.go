@@ -76,7 +76,7 @@ func TestStaleKeyIsReported(t *testing.T) {
 
 		s.expectProblems(f, cluster.AccountKeyStale)
 		s.expect("the token", f.verify(token), dems.Unauthenticated)
-		s.expect("signing in", f.Request(t.Context(), Visit{Address: s.address("ann@example.org")}, home, nil), dems.Unavailable)
+		s.expect("signing in", s.ask(f, "ann@example.org", home), dems.Unavailable)
 
 		s.must(WriteKey(s.dir, s.dir))
 		awaitReload()

@@ -2,7 +2,6 @@ package signin
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +15,7 @@ func TestFloodStaysWithinBudgetWhileKnownGuestsSignIn(t *testing.T) {
 	run(t, func(s *site, f frontEnd) {
 		s.register(f, "ann@example.org")
 		for n := range 10 * DefaultBudget {
-			s.must(f.Request(t.Context(), Visit{Address: s.address(fmt.Sprint(n, "@example.org"))}, networkNumber(n), nil))
+			s.must(s.ask(f, fmt.Sprint(n, "@example.org"), networkNumber(n)))
 		}
 		if sent := len(s.takeMessages()); sent != DefaultBudget {
 			t.Errorf("%d messages were sent, want %d", sent, DefaultBudget)
@@ -40,7 +39,7 @@ func TestOneNetworkSpendsOnlyItsShare(t *testing.T) {
 		s.register(f, "ann@example.org")
 		var last error
 		for n := range 2 * DefaultBudget {
-			last = f.Request(t.Context(), Visit{Address: s.address(fmt.Sprint(n, "@example.org"))}, school, nil)
+			last = s.ask(f, fmt.Sprint(n, "@example.org"), school)
 		}
 		s.expect("the last request", last, dems.RateLimited)
 		if sent := len(s.takeMessages()); sent != DefaultBudget/2 {
@@ -65,9 +64,9 @@ func TestClassRegistersBehindOneAddress(t *testing.T) {
 				s.t.Fatalf("%s got no message", pupil)
 			}
 			for range 2 {
-				s.expect("a typo", f.CheckCode(s.address(pupil), sent.SignInCode[1:], school), dems.InvalidSignInCode)
+				s.expect("a typo", s.check(f, s.address(pupil), sent.SignInCode[1:], school), dems.InvalidSignInCode)
 			}
-			s.must(f.CheckCode(s.address(pupil), sent.SignInCode, school))
+			s.must(s.check(f, s.address(pupil), sent.SignInCode, school))
 		}
 	})
 }
@@ -82,12 +81,12 @@ func TestNobodyLocksAnotherPersonOut(t *testing.T) {
 				count++
 			}
 			for range 10 {
-				_ = f.CheckCode(ann, "00000-00000", school) // the next line shows that these have counted
+				_ = s.check(f, ann, "00000-00000", school) // the next line shows that these have counted
 			}
-			s.expect("even the right code from the guesser", f.CheckCode(ann, latest.SignInCode, school), dems.RateLimited)
+			s.expect("even the right code from the guesser", s.check(f, ann, latest.SignInCode, school), dems.RateLimited)
 
-			s.must(f.CheckCode(ann, latest.SignInCode, home))
-			_, err := f.OpenLink(linkIn(latest))
+			s.must(s.check(f, ann, latest.SignInCode, home))
+			_, err := f.OpenLink(t.Context(), linkIn(latest))
 			s.must(err)
 			time.Sleep(time.Minute)
 		}
@@ -100,9 +99,9 @@ func TestNobodyLocksAnotherPersonOut(t *testing.T) {
 func TestGuessesOfOneNetworkAreLimitedAcrossAddresses(t *testing.T) {
 	run(t, func(s *site, f frontEnd) {
 		for n := range 5 * classSize {
-			s.expect("a guess", f.CheckCode(s.address(fmt.Sprint(n, "@example.org")), "0", school), dems.InvalidSignInCode)
+			s.expect("a guess", s.check(f, s.address(fmt.Sprint(n, "@example.org")), "0", school), dems.InvalidSignInCode)
 		}
-		s.expect("one more", f.CheckCode(s.address("ann@example.org"), "0", school), dems.RateLimited)
+		s.expect("one more", s.check(f, s.address("ann@example.org"), "0", school), dems.RateLimited)
 	})
 }
 
@@ -122,30 +121,7 @@ func TestWhileMailFails(t *testing.T) {
 		}
 
 		s.locked(func() { s.health.Failing = true })
-		s.expect("signing in", f.Request(t.Context(), Visit{Address: s.address("ann@example.org")}, home, nil), dems.Unavailable)
+		s.expect("signing in", s.ask(f, "ann@example.org", home), dems.Unavailable)
 		s.must(f.verify(token))
 	})
-}
-
-func TestLimiterSurvivesFloodInFixedMemory(t *testing.T) {
-	l := newLimiter(2, day)
-	l.take("greedy")
-	l.take("greedy")
-
-	names := make([]string, 4*limiterGroups*groupSize)
-	for n := range names {
-		names[n] = strconv.Itoa(n)
-	}
-	allocations := testing.AllocsPerRun(len(names)-1, func() { // it runs once more, to warm up
-		if !l.take(names[0]) {
-			t.Fatalf("the first use by %s is rejected", names[0])
-		}
-		names = names[1:]
-	})
-	if allocations > 0 || len(l.groups) != limiterGroups {
-		t.Errorf("each name needs %v allocations, and there are %d groups", allocations, len(l.groups))
-	}
-	if l.take("greedy") {
-		t.Error("the flood has freed a name that was at its limit")
-	}
 }

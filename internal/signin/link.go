@@ -35,31 +35,31 @@ func (k *key) seal(id cluster.ID, visit Visit, now time.Time) string {
 	return base64.RawURLEncoding.EncodeToString(k.links.Seal(nil, nil, plain, id[:]))
 }
 
-// open returns the visit in link, and reports whether link is valid at now. link may be just the secret.
-func (k *key) open(id cluster.ID, link string, now time.Time) (visit Visit, isValid bool) {
+// open returns the visit in link and when link was made, and reports whether it is valid at now. link may be just the secret.
+func (k *key) open(id cluster.ID, link string, now time.Time) (visit Visit, made time.Time, isValid bool) {
 	if _, secret, isWhole := strings.Cut(link, LinkPrefix); isWhole {
 		link = secret
 	}
 	sealed, err := base64.RawURLEncoding.Strict().DecodeString(strings.TrimSpace(link))
 	if err != nil {
-		return Visit{}, false
+		return Visit{}, made, false
 	}
 	plain, err := k.links.Open(nil, nil, sealed, id[:])
 	fields := strings.SplitN(string(plain), " ", 3)
 	if err != nil || len(fields) != 3 {
-		return Visit{}, false
+		return Visit{}, made, false
 	}
-	made := fields[0]
 	event := fields[1]
 	address := fields[2]
 
-	seconds, err := strconv.ParseInt(made, 10, 64)
-	if age := now.Sub(time.Unix(seconds, 0)); err != nil || age < -clockSkew || age > proofLifetime {
-		return Visit{}, false
+	seconds, err := strconv.ParseInt(fields[0], 10, 64)
+	made = time.Unix(seconds, 0)
+	if age := now.Sub(made); err != nil || age < -clockSkew || age > proofLifetime {
+		return Visit{}, made, false
 	}
 	if event != "" && visit.Event.UnmarshalText([]byte(event)) != nil {
-		return Visit{}, false
+		return Visit{}, made, false
 	}
 	visit.Address, err = contact.ParseAddress(address)
-	return visit, err == nil
+	return visit, made, err == nil
 }

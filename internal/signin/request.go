@@ -19,9 +19,22 @@ var errTooManyRequests = dems.Errorf(dems.RateLimited, "Too many sign-ins were r
 // request is a request for a message that the limits have allowed.
 type request struct {
 	Visit
-	network    netip.Prefix
-	hasAccount bool
-	result     chan mail.Result // set only for a delivery test
+	network  netip.Prefix
+	accounts []cluster.Contact // those of the address
+	result   chan mail.Result  // set only for a delivery test
+}
+
+func (r *request) audience() audience {
+	if len(r.accounts) > 0 {
+		return knownGuests
+	}
+	return newGuests
+}
+
+// Receipt is the result of a request for a message.
+type Receipt struct {
+	// MayNotArrive is set if so many messages were requested that a limit may have prevented this one.
+	MayNotArrive bool
 }
 
 // Request has a message with a code and a link sent for visit, unless a limit prevents that. network is the requester's.
@@ -30,35 +43,36 @@ type request struct {
 //
 // It waits only after a failure that may concern either all messages or one address. The request is then a delivery
 // test, and fails if its own message does. So nobody can lock others out with an address that the server refuses.
-func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix, yield func()) error {
+func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix, yield func()) (Receipt, error) {
 	if !s.SendsMail() {
-		return ErrOff
+		return Receipt{}, ErrOff
 	}
 
 	health := s.config.Mailer.Health()
 	isOutage := !health.Since.IsZero()
 	isInDoubt := isOutage || s.config.Mailer.Refusals() != mail.Refusals{}
 	// A delivery test shows whether a message is sent, so that must not depend on the account.
-	isDeliveryTest := isInDoubt && s.limits.isImpartial(network)
+	isDeliveryTest := isInDoubt && s.limits.isImpartial(network, visit.Address)
 	mayBeOneAddress := isDeliveryTest && health.Cause.Stage == mail.StageRecipient
 	switch {
 	case s.config.Keys.current() == nil, health.Failing && !mayBeOneAddress:
-		return errPaused
-	case !s.limits.requests.take(network.String()):
-		return errTooManyRequests
+		return Receipt{}, errPaused
+	case s.limits.ofRequests(network, visit.Address).Take(1) > 0:
+		return Receipt{}, errTooManyRequests
 	}
 
 	accounts, err := s.config.Cluster.FindContacts(ctx, cluster.ContactSearch{Address: visit.Address.Canonical})
 	if err != nil {
-		return err
+		return Receipt{}, err
 	}
-	r := &request{Visit: visit, network: network, hasAccount: len(accounts) > 0}
-	if !s.limits.takeMessage(network, visit.Address.Canonical, r.hasAccount) {
-		return nil
+	receipt := Receipt{MayNotArrive: s.limits.noteRequest(network, visit.Address)}
+	r := &request{Visit: visit, network: network, accounts: accounts}
+	if !s.limits.takeMessage(r) {
+		return receipt, nil
 	}
 	if !isDeliveryTest {
 		s.sender.enqueue(r)
-		return nil
+		return receipt, nil
 	}
 
 	if yield != nil {
@@ -67,13 +81,13 @@ func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix
 	ctx, cancel := context.WithTimeout(ctx, deliveryTestTimeout)
 	defer cancel()
 	if !s.sender.try(ctx, r, isOutage) {
-		return errPaused
+		return Receipt{}, errPaused
 	}
-	return nil
+	return receipt, nil
 }
 
 // render makes the code and the link only when the message leaves, so that a backlog doesn't shorten their lifetime.
-func (s *Service) render(visit Visit) *message.Message {
+func (s *Service) render(r *request) *message.Message {
 	active, id, err := s.keyAndCluster()
 	if err != nil {
 		return nil
@@ -81,8 +95,9 @@ func (s *Service) render(visit Visit) *message.Message {
 
 	// The message goes to the canonical address, because that is the one which the code proves.
 	site := s.config.Mailer.Site()
-	address := visit.Address.Canonical
+	subject := codeSubject{cluster: id, address: r.Address.Canonical, revoked: s.config.Revocations.load().latestOf(r.accounts)}
 	now := time.Now()
-	link := site.URL + "/#" + LinkPrefix + active.seal(id, visit, now)
-	return site.SignIn(message.Header{To: address, Date: now}, active.code(id, address, now), link)
+	// A link has its time in whole seconds, which must not be before a revocation in the same second.
+	link := site.URL + "/#" + LinkPrefix + active.seal(id, r.Visit, later(now, subject.revoked.Add(time.Second)))
+	return site.SignIn(message.Header{To: subject.address, Date: now}, active.code(subject, now), link)
 }

@@ -37,7 +37,7 @@ func (s *site) startSendingTo(p provider) frontEnd {
 
 func (s *site) expectResponse(f frontEnd, address string, want dems.Code) {
 	s.t.Helper()
-	s.expect(address, f.Request(s.t.Context(), Visit{Address: s.address(address)}, home, nil), want)
+	s.expect(address, s.ask(f, address, home), want)
 	synctest.Wait()
 }
 
@@ -52,7 +52,7 @@ func TestSpentQuotaPausesSignInsAndCostsNoBudget(t *testing.T) {
 		s.expectResponse(f, "known@example.org", dems.Unavailable)
 		for range DefaultBudget {
 			s.expectResponse(f, "new@example.org", dems.Unavailable)
-			time.Sleep(time.Second)
+			time.Sleep(10 * time.Second) // the rate of one mailbox
 		}
 
 		reply.Store(&delivered)
@@ -110,7 +110,9 @@ func TestSpentBudgetAndQuotaRevealNoAccount(t *testing.T) {
 		f := s.startSendingTo(func(string) mail.Result { return overQuota })
 		s.register(f, "known@example.org")
 		for n := range DefaultBudget {
-			f.limits.takeMessage(networkNumber(n), fmt.Sprint(n), false)
+			r := &request{Visit: Visit{Address: s.address(fmt.Sprint(n, "@example.org"))}, network: networkNumber(n)}
+			f.limits.noteRequest(r.network, r.Address)
+			f.limits.takeMessage(r)
 		}
 		for range 2 {
 			s.expectResponse(f, "known@example.org", dems.OK)
@@ -121,9 +123,10 @@ func TestSpentBudgetAndQuotaRevealNoAccount(t *testing.T) {
 
 func TestEndlessRefusalsSpendTheNetworksShare(t *testing.T) {
 	run(t, func(s *site, f frontEnd) {
-		for range f.limits.refunds.burst + DefaultBudget {
-			if f.limits.takeMessage(home, "bad@example.org", false) {
-				f.limits.refundMessage(home, "bad@example.org", false)
+		r := &request{Visit: Visit{Address: s.address("bad@example.org")}, network: home}
+		for range refundedMessages + DefaultBudget {
+			if f.limits.takeMessage(r) {
+				f.limits.refundMessage(r)
 			}
 		}
 		s.expectProblems(f, cluster.SignInBudgetSpent)

@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	// maxQueued is how many messages may wait in each queue. More are dropped.
-	maxQueued = 2048
+	// minQueued and maxQueued bound how many messages may wait in each queue. More are dropped. Between them, the whole
+	// budget may be requested at once.
+	minQueued = 2048
+	maxQueued = 1 << 15
 	// sendersPerQueue lets a queue move on while one recipient is slow.
 	sendersPerQueue = 2
 )
@@ -23,23 +25,24 @@ const (
 type sender struct {
 	config         Config
 	limits         *limits
-	render         func(Visit) *message.Message
+	render         func(*request) *message.Message
 	known, unknown chan *request
 	deliveryTests  chan *request // unbuffered
 	losses         condition.Condition
 }
 
-func newSender(config Config, limits *limits, render func(Visit) *message.Message) *sender {
+func newSender(config Config, limits *limits, render func(*request) *message.Message) *sender {
+	size := min(max(config.Budget, minQueued), maxQueued)
 	return &sender{
 		config: config, limits: limits, render: render,
-		known: make(chan *request, maxQueued), unknown: make(chan *request, maxQueued),
+		known: make(chan *request, size), unknown: make(chan *request, size),
 		deliveryTests: make(chan *request),
 	}
 }
 
 func (s *sender) enqueue(r *request) {
 	queue := s.unknown
-	if r.hasAccount {
+	if r.audience() == knownGuests {
 		queue = s.known
 	}
 	select {
@@ -89,7 +92,7 @@ func (s *sender) drain(ctx context.Context, queue <-chan *request) {
 		case <-ctx.Done():
 			return
 		case r := <-queue:
-			result := s.config.Mailer.SendFunc(ctx, mail.Urgent, func() *message.Message { return s.render(r.Visit) })
+			result := s.config.Mailer.SendFunc(ctx, mail.Urgent, func() *message.Message { return s.render(r) })
 			if result.Outcome != mail.Delivered && result.Outcome != mail.BadAddress && ctx.Err() == nil {
 				s.lose(r, result.String())
 			}
@@ -102,6 +105,6 @@ func (s *sender) drain(ctx context.Context, queue <-chan *request) {
 
 // lose gives up a message. The recipient has no code, and so must be able to ask again.
 func (s *sender) lose(r *request, cause string) {
-	s.limits.refundMessage(r.network, r.Address.Canonical, r.hasAccount)
+	s.limits.refundMessage(r)
 	s.losses.Occur(s.config.Logger, slog.LevelWarn, "a sign-in message was not sent; the guest has to ask for another", "cause", cause)
 }

@@ -38,6 +38,8 @@ type Mailer interface {
 type Config struct {
 	Keys    *Keys
 	Cluster Cluster
+	// Revocations end the codes and links that were sent before them. Nil: there are none.
+	Revocations *Revocations
 	// Mailer is nil on a front end that sends no mail. It still accepts the codes, links and tokens of the others.
 	Mailer Mailer
 	// Budget is how many messages a day may go to addresses without an account. It must be positive.
@@ -63,7 +65,7 @@ var errPaused = harmless.Mark(dems.Errorf(dems.Unavailable, "Signing in by email
 
 // New returns a Service, which works while Run runs.
 func New(config Config) *Service {
-	s := &Service{config: config, limits: newLimits(config.Budget)}
+	s := &Service{config: config, limits: newLimits(config)}
 	s.bindings = newBindings(s.readBindings)
 	s.sender = newSender(config, s.limits, s.render)
 	return s
@@ -79,6 +81,9 @@ func (s *Service) Run(ctx context.Context) {
 
 // SendsMail reports whether guests can ask this front end for a code.
 func (s *Service) SendsMail() bool { return s.config.Mailer != nil }
+
+// LimitsAccounts reports whether the limits on accounts apply; see Config.NoAccountLimits.
+func (s *Service) LimitsAccounts() bool { return !s.config.NoAccountLimits }
 
 // PrivacyURL returns the address of the organiser's privacy notice, or "".
 func (s *Service) PrivacyURL() string {

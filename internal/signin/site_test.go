@@ -66,11 +66,18 @@ func run(t *testing.T, test func(s *site, f frontEnd)) {
 
 func (s *site) startFrontEnd() frontEnd { return s.startFrontEndWith(s) }
 
-func (s *site) startFrontEndWith(mailer Mailer) frontEnd {
+func (s *site) startFrontEndWith(mailer Mailer, options ...func(*Config)) frontEnd {
 	keys := &Keys{Dir: s.dir}
 	verifier, err := access.NewVerifier(access.VerifierConfig{Dir: s.dir, AccountKey: keys.Reload, Logger: slog.New(slog.DiscardHandler)})
 	s.must(err)
-	service := New(Config{Keys: keys, Cluster: s, Mailer: mailer, Budget: DefaultBudget, Logger: slog.New(slog.NewTextHandler(&s.log, nil))})
+	config := Config{
+		Keys: keys, Cluster: s, Revocations: new(Revocations), Mailer: mailer, Budget: DefaultBudget,
+		Logger: slog.New(slog.NewTextHandler(&s.log, nil)),
+	}
+	for _, option := range options {
+		option(&config)
+	}
+	service := New(config)
 	go service.Run(s.t.Context())
 	return frontEnd{service, verifier}
 }
@@ -117,10 +124,20 @@ func (s *site) locked(work func()) {
 	work()
 }
 
+func (s *site) ask(f frontEnd, address string, from netip.Prefix) error {
+	_, err := f.Request(s.t.Context(), Visit{Address: s.address(address)}, from, nil)
+	return err
+}
+
+func (s *site) check(f frontEnd, address contact.Address, code string, from netip.Prefix) error {
+	_, err := f.CheckCode(s.t.Context(), address, code, from)
+	return err
+}
+
 // request asks for a sign-in, and returns the message that is delivered, or nil.
 func (s *site) request(f frontEnd, address string, from netip.Prefix) *message.Message {
 	s.t.Helper()
-	s.must(f.Request(s.t.Context(), Visit{Address: s.address(address)}, from, nil))
+	s.must(s.ask(f, address, from))
 	if sent := s.takeMessages(); len(sent) > 0 {
 		return sent[0]
 	}
@@ -142,7 +159,7 @@ func (s *site) register(f frontEnd, address string) (cluster.Contact, string) {
 	s.t.Helper()
 	accounts, err := f.Accounts(s.t.Context(), s.address(address), Choice{Name: "Ann Lee", City: toronto})
 	s.must(err)
-	token, _, err := f.Issue(accounts[0])
+	token, _, err := f.Issue(accounts[0], Proof{Sent: time.Now()})
 	s.must(err)
 	return accounts[0], token
 }

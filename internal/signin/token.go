@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"hash/maphash"
+	"strconv"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -12,12 +14,16 @@ import (
 	"dems"
 	"dems/access"
 	"dems/cluster"
+	"dems/internal/contact"
 )
 
 const tokenLifetime = 30 * day
 
 // Issue returns a token for account, and when it expires.
-func (s *Service) Issue(account cluster.Contact) (token string, expires time.Time, _ error) {
+//
+// The token counts as issued when proof was sent. A front end learns of a revocation only after a moment, in which an
+// older code could otherwise get a token that the revocation doesn't end.
+func (s *Service) Issue(account cluster.Contact, proof Proof) (token string, expires time.Time, _ error) {
 	active, id, err := s.keyAndCluster()
 	if err != nil {
 		return "", time.Time{}, err
@@ -25,11 +31,15 @@ func (s *Service) Issue(account cluster.Contact) (token string, expires time.Tim
 
 	// Revocations need the milliseconds.
 	now := time.Now().Truncate(time.Millisecond)
+	issued := proof.Sent
+	if issued.After(now) { // the sender's clock is ahead, and a revocation from now on has to end the token
+		issued = now
+	}
 	seconds := func(moment time.Time) float64 { return float64(moment.UnixMilli()) / 1000 }
 	expires = now.Add(tokenLifetime).UTC()
 	token, err = active.sign(map[string]any{
 		"iss": access.AccountIssuer, "sub": account.Customer.String(), "account": active.binding(id, account),
-		"iat": seconds(now), "exp": seconds(expires), "jti": rand.Text()[:12],
+		"iat": seconds(issued), "exp": seconds(expires), "jti": rand.Text()[:12],
 	})
 	return token, expires, err
 }
@@ -65,8 +75,10 @@ func (k *key) binding(id cluster.ID, account cluster.Contact) string {
 	return fmt.Sprintf("%s/%d/%x", id, account.AddressIndex, keyedHash(k.addresses, []byte(account.Address))[:8])
 }
 
+var mailboxSeed = maphash.MakeSeed()
+
 // readBindings returns the current binding of each of customers who is an account.
-func (s *Service) readBindings(ctx context.Context, customers []dems.UserID) (map[dems.UserID]string, error) {
+func (s *Service) readBindings(ctx context.Context, customers []dems.UserID) (map[dems.UserID]binding, error) {
 	contacts, err := s.config.Cluster.FindContacts(ctx, cluster.ContactSearch{Customers: customers})
 	if err != nil {
 		return nil, err
@@ -76,10 +88,11 @@ func (s *Service) readBindings(ctx context.Context, customers []dems.UserID) (ma
 		return nil, err
 	}
 
-	found := make(map[dems.UserID]string, len(contacts))
+	found := make(map[dems.UserID]binding, len(contacts))
 	for _, account := range contacts {
 		if account.SignIn {
-			found[account.Customer] = active.binding(id, account)
+			mailbox := maphash.String(mailboxSeed, contact.Address{Canonical: account.Address}.Mailbox())
+			found[account.Customer] = binding{claim: active.binding(id, account), mailbox: strconv.FormatUint(mailbox, 36)}
 		}
 	}
 	return found, nil
@@ -93,7 +106,8 @@ func (s *Service) Guard(verify func(token string) (access.Identity, error)) func
 		if err != nil || who.Account == "" {
 			return who, err
 		}
-		return who, s.bindings.check(who.User, who.Account)
+		who.Mailbox, err = s.bindings.check(who.User, who.Account)
+		return who, err
 	}
 }
 

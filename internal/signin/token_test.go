@@ -132,11 +132,11 @@ func customerNumber(n int) dems.UserID {
 
 func TestCrowdSharesReadsAndOpenPagesNeverWait(t *testing.T) {
 	run(t, func(s *site, _ frontEnd) {
-		b := newBindings(func(ctx context.Context, customers []dems.UserID) (map[dems.UserID]string, error) {
+		b := newBindings(func(ctx context.Context, customers []dems.UserID) (map[dems.UserID]binding, error) {
 			time.Sleep(5 * time.Millisecond)
-			found := map[dems.UserID]string{}
+			found := map[dems.UserID]binding{}
 			for _, customer := range customers {
-				found[customer] = "valid"
+				found[customer] = binding{claim: "valid"}
 			}
 			_, err := s.FindContacts(ctx, cluster.ContactSearch{Customers: customers})
 			return found, err
@@ -148,7 +148,7 @@ func TestCrowdSharesReadsAndOpenPagesNeverWait(t *testing.T) {
 			pages.Go(func() {
 				for poll := range 6 {
 					began := time.Now()
-					if err := b.check(customerNumber(n), "valid"); err != nil || poll > 0 && time.Since(began) > 0 {
+					if _, err := b.check(customerNumber(n), "valid"); err != nil || poll > 0 && time.Since(began) > 0 {
 						t.Errorf("poll %d took %v: %v", poll, time.Since(began), err)
 					}
 					time.Sleep(20 * time.Second)
@@ -169,7 +169,7 @@ func TestCacheAndQueueAreBounded(t *testing.T) {
 	queued := 0
 	for n := range maxBindings + 100 {
 		customer := customerNumber(n)
-		b.store(&lookup{customers: map[dems.UserID]struct{}{customer: {}}, found: map[dems.UserID]string{customer: "valid"}}, time.Now())
+		b.store(&lookup{customers: map[dems.UserID]struct{}{customer: {}}, found: map[dems.UserID]binding{customer: {}}}, time.Now())
 		if b.enqueue(customer) != nil {
 			queued++
 		}

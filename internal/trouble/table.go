@@ -45,6 +45,7 @@ const (
 	cannotSignIn    = "guests cannot sign in"
 	mailFailing     = "guests are not getting their email"
 	mailPaused      = "email to guests is paused until they run demsctl mail start"
+	budgetSpent     = "some guests get no sign-in email, because a daily budget is spent"
 	duplicateID     = "two servers have the same name"
 	twoServers      = "two servers are less safe than one or three"
 	unknownProblems = "a newer server reports a problem"
@@ -91,6 +92,7 @@ var table = []row{
 	{cluster.BackupsShort, Immediate, backupsShort},
 	{cluster.MailFailing, Immediate, mailFailing}, // the front end has waited already
 	{cluster.MailPaused, Immediate, mailPaused},
+	{cluster.SignInBudgetSpent, Immediate, budgetSpent},
 	{cluster.TokenEnding, Immediate, tokenExpiring},
 	{cluster.CertificateEnding, Immediate, notRenewed},
 	{cluster.CertificateExpired, Immediate, notRenewed},
@@ -103,11 +105,10 @@ var table = []row{
 	{cluster.VersionDiffers, Immediate, versionsDiffer},
 	{cluster.TwoServers, Immediate, twoServers},
 
-	{cluster.RenewalFailing, Notice, ""},    // CertificateEnding joins it when little time is left
-	{cluster.CAExpiring, Notice, ""},        // it turns into CertificateEnding when little time is left
-	{cluster.TokenExpired, Notice, ""},      // anybody who finds an old token can cause it
-	{cluster.VisitorsLimited, Notice, ""},   // a rush is no alarm, and anybody can open connections
-	{cluster.SignInBudgetSpent, Notice, ""}, // anybody can spend it
+	{cluster.RenewalFailing, Notice, ""},  // CertificateEnding joins it when little time is left
+	{cluster.CAExpiring, Notice, ""},      // it turns into CertificateEnding when little time is left
+	{cluster.TokenExpired, Notice, ""},    // anybody who finds an old token can cause it
+	{cluster.VisitorsLimited, Notice, ""}, // a rush is no alarm, and anybody can open connections
 	{cluster.HistoryMissing, Notice, ""},
 	{cluster.WorkFailed, Notice, ""},
 	{cluster.SlowDisk, Notice, ""},

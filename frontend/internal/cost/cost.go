@@ -3,7 +3,8 @@
 // The REST layer first tries each read with a context from Briefly. If the read fails with ErrLong, the request waits
 // until its user may run another expensive request, and is then sent again without that restriction.
 //
-// The package also counts the seats of a write, as a measure of its cost. It starts no goroutine.
+// The package also counts the seats of a write, as a measure of its cost, and can spare a read its line on disk.
+// It starts no goroutine.
 package cost
 
 import (
@@ -24,6 +25,16 @@ func Briefly(ctx context.Context) context.Context { return context.WithValue(ctx
 
 // IsBrief reports whether ctx comes from Briefly.
 func IsBrief(ctx context.Context) bool { return ctx.Value(briefKey{}) != nil }
+
+type unloggedKey struct{}
+
+// Unlogged returns a context with which a read stays out of the city logs.
+func Unlogged(ctx context.Context) context.Context {
+	return context.WithValue(ctx, unloggedKey{}, true)
+}
+
+// IsUnlogged reports whether ctx comes from Unlogged.
+func IsUnlogged(ctx context.Context) bool { return ctx.Value(unloggedKey{}) != nil }
 
 // Seats returns how many seats command asks for, including those in the items of an order.
 func Seats(command *dems.Command) int {

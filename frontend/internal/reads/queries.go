@@ -37,7 +37,7 @@ func (r *Reader) ReadPage(
 		return nil, err
 	}
 
-	key := readKey{command: *command, after: after, limit: limit, isBrief: cost.IsBrief(ctx)}
+	key := readKey{command: *command, after: after, limit: limit, isBrief: cost.IsBrief(ctx), isLogged: !cost.IsUnlogged(ctx)}
 	key.command.Time = time.Time{}
 	return r.share(ctx, &key, command.Time)
 }

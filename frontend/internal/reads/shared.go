@@ -27,10 +27,11 @@ var readKeySeed = maphash.MakeSeed()
 
 // readKey has the fields that must be equal for reads to share a query.
 type readKey struct {
-	command dems.Command // without its time
-	after   dems.EventKey
-	limit   int
-	isBrief bool
+	command  dems.Command // without its time
+	after    dems.EventKey
+	limit    int
+	isBrief  bool
+	isLogged bool
 }
 
 // sharedRead is one query, and the group of callers that wait for it.
@@ -98,7 +99,7 @@ func (r *Reader) runSharedAfter(ctx context.Context, before, own *sharedRead) {
 // runShared asks the nodes for the answer to own. sharers is the number of its callers besides the first.
 func (r *Reader) runShared(ctx context.Context, own *sharedRead, sharers int) {
 	query := cluster.Query{
-		Kind: cluster.OperationQuery, Log: true, Sharers: sharers,
+		Kind: cluster.OperationQuery, Log: own.key.isLogged, Sharers: sharers,
 		Command: own.key.command, Browse: dems.Browse{After: own.key.after, Limit: own.key.limit},
 	}
 	query.Command.Time = own.received

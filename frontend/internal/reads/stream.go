@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/cost"
 	"dems/frontend/internal/members"
 	"dems/internal/program/crash"
 )
@@ -39,7 +40,7 @@ func (r *Reader) ReadSome(ctx context.Context, commands []dems.Command) (replies
 	var newest uint64 // the highest version so far
 	for len(replies) < len(commands) && err == nil {
 		isFirstAttempt := len(replies) == 0
-		for i, got := range r.readConcurrently(ctx, commands[len(replies):], isFirstAttempt) {
+		for i, got := range r.readConcurrently(ctx, commands[len(replies):], isFirstAttempt && !cost.IsUnlogged(ctx)) {
 			err = got.err
 			isStale := i > 0 && got.reply.Sequence < newest // the first was sent after the previous line had finished
 			if err != nil || isStale {

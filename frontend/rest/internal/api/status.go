@@ -78,6 +78,7 @@ var statuses = map[dems.Code]int{
 	dems.HistoryGone:           http.StatusGone,
 	dems.PreconditionFailed:    http.StatusPreconditionFailed,
 	dems.IdempotencyKeyReused:  http.StatusUnprocessableEntity,
+	dems.AccountLimit:          http.StatusTooManyRequests,
 	dems.RateLimited:           http.StatusTooManyRequests,
 	dems.Unavailable:           http.StatusServiceUnavailable,
 	dems.NoMajority:            http.StatusServiceUnavailable,

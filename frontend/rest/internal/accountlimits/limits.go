@@ -1,0 +1,83 @@
+package accountlimits
+
+import (
+	"time"
+
+	"dems"
+	"dems/frontend/internal/cost"
+	"dems/internal/ratelimit"
+)
+
+// A mailbox can have a hundred accounts, one for each +tag. Limits for each account alone would therefore allow a script a
+// hundred times as much. Those for a mailbox still suit a class whose pupils all use tags of their teacher's.
+const (
+	// accountBookings and mailboxBookings are per day. Each booking causes an email, and its cancellation another.
+	accountBookings = 50
+	mailboxBookings = 300
+
+	// accountWrites and mailboxWrites are allowed at once, and one is regained per interval. A write takes about 1 KB on disk.
+	accountWrites        = 300
+	accountWriteInterval = 2 * time.Second
+	mailboxWrites        = 800
+	mailboxWriteInterval = time.Second
+
+	// failedRemovals is how many removals beyond the rate of writes the nodes may reject, although a read had found what
+	// they remove. The usual causes are a paid event and a used ticket.
+	failedRemovals        = 100
+	failedRemovalInterval = 10 * time.Second
+
+	// seatsPerWrite and bytesPerWrite make a large order count as several writes, because it takes more room in the logs.
+	seatsPerWrite = 10
+	bytesPerWrite = 200
+)
+
+// limits has all limits on accounts. The zero value allows everything.
+type limits struct {
+	writes      limit
+	removals    limit // those beyond writes that are in progress or have failed
+	bookings    limit
+	loggedReads limit
+	// keys has the idempotency keys of the bookings that may have succeeded. A key that it doesn't allow is known.
+	keys *ratelimit.Limiter
+}
+
+func newLimits() limits {
+	likeWrites := func() limit {
+		return limit{ratelimit.New(accountWrites, accountWriteInterval), ratelimit.New(mailboxWrites, mailboxWriteInterval)}
+	}
+	return limits{
+		writes:      likeWrites(),
+		removals:    limit{ratelimit.New(failedRemovals, failedRemovalInterval), ratelimit.New(2*failedRemovals, failedRemovalInterval)},
+		bookings:    limit{ratelimit.PerDay(accountBookings), ratelimit.PerDay(mailboxBookings)},
+		loggedReads: likeWrites(),
+		keys:        ratelimit.PerDay(1),
+	}
+}
+
+// limit applies both to each account and to each mailbox.
+type limit struct{ accounts, mailboxes *ratelimit.Limiter }
+
+func (l limit) of(who caller) ratelimit.Allowances {
+	return ratelimit.Allowances{l.accounts.For(who.account), l.mailboxes.For(who.mailbox)}
+}
+
+// weightOf returns how many writes command counts as. Even the largest command is allowed after a pause.
+func weightOf(command *dems.Command) int {
+	items := command.OrderItems()
+	bytes := len(command.Places)
+	for i := range items {
+		bytes += len(items[i].Places) + len(items[i].TicketTypes)
+	}
+	return min(max(len(items), 1)+cost.Seats(command)/seatsPerWrite+bytes/bytesPerWrite, accountWrites/3)
+}
+
+func errTooManyWrites(wait time.Duration) error {
+	return &ratelimit.Refusal{Wait: wait, Err: dems.Errorf(dems.RateLimited,
+		"This account, or another with the same mailbox, has sent too many changes. Wait a moment, and try again.")}
+}
+
+func errTooManyBookings(wait time.Duration) error {
+	return &ratelimit.Refusal{Wait: wait, Err: dems.Errorf(dems.AccountLimit,
+		"An account can book, move or replace tickets %d times a day, and all accounts of a mailbox %d times. You can still "+
+			"cancel. Try again later, or ask the organiser to book for you.", accountBookings, mailboxBookings)}
+}

@@ -1,0 +1,229 @@
+package accountlimits_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/frontend/rest/internal/accountlimits"
+)
+
+func TestAccountGetsFiftyBookingsADay(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		ann := s.account("ann", "ann")
+		for range 60 {
+			ann.expect(bookNothing, dems.EventNotFound)
+		}
+		ann.spendBookings(48)
+		ticket := ann.expect(withKey(book, "49th"), dems.OK).Party.Ticket
+		for range 60 {
+			ann.expect(withKey(book, "49th"), dems.OK)
+		}
+		replace := dems.Command{Op: dems.ReplaceTicket, Party: dems.Party{Ticket: ticket}, Key: "50th"}
+		ticket = ann.expect(replace, dems.OK).Tickets[0].Number
+
+		applied := s.nodes.Applied()
+		for _, op := range slices.DeleteFunc(dems.Ops(), func(op dems.Op) bool { return !accountlimits.CanBook(op) }) {
+			ann.expect(dems.Command{Op: op, Key: "refused"}, dems.AccountLimit)
+		}
+		if s.nodes.Applied() != applied || s.omitted != 6 {
+			t.Errorf("%d refused commands reached the nodes, and the summary has %d, want 0 and 6", s.nodes.Applied()-applied, s.omitted)
+		}
+		if retry := ann.expect(replace, dems.OK); !retry.Replayed {
+			t.Error("the retry of the last booking was executed again")
+		}
+		ann.expect(dems.Command{Op: dems.CancelTicket, Party: dems.Party{Ticket: ticket}}, dems.OK)
+
+		s.account("bob", "bob").spendBookings(1)
+		s.account("regular", "").spendBookings(400)
+		time.Sleep(24 * time.Hour / 50)
+		ann.spendBookings(1)
+		ann.expect(book, dems.AccountLimit)
+	})
+}
+
+func TestKeyOfARejectedBookingIsNoWayPastTheLimit(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		ann := s.account("ann", "ann")
+		ann.expect(dems.Command{Op: dems.BookEvent, Key: "spare"}, dems.InvalidEventID) // the nodes store no key for it
+		ann.spendBookings(50)
+		ann.expect(withKey(book, "spare"), dems.AccountLimit)
+	})
+}
+
+func TestOutageSpendsNoBookingsButDisconnectingDoes(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		ann := s.account("ann", "ann")
+		for range 60 {
+			s.nodes.Fail(dems.Indeterminate)
+			ann.expect(book, dems.Indeterminate)
+		}
+
+		for range 50 {
+			hasty := ann
+			var disconnect context.CancelFunc
+			hasty.ctx, disconnect = context.WithTimeout(ann.ctx, time.Minute)
+			s.nodes.beforeWrite = func(context.Context) { disconnect() }
+			hasty.expect(book, dems.OK)
+			ann.expect(cancel, dems.OK)
+		}
+		ann.expect(book, dems.AccountLimit)
+	})
+}
+
+func TestOrderCanBeRepeatedAndReducedAtTheLimit(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		ann := s.account("ann", "ann")
+		ann.spendBookings(48)
+		for range 10 {
+			ann.expect(order("", 3), dems.OK)
+		}
+		ann.expect(order("", 4), dems.OK)
+
+		ann.expect(order("new", 5), dems.AccountLimit)
+		ann.expect(order("", 4), dems.OK)
+		ticket := ann.expect(order("new", 3), dems.OK).Order.Items[0].Tickets[0].Number
+
+		// She cancels a ticket after the order was read, so repeating the order books a new one.
+		s.nodes.beforeWrite = func(context.Context) {
+			s.nodes.beforeWrite = nil
+			ann.expect(dems.Command{Op: dems.CancelTicket, Party: dems.Party{Ticket: ticket}}, dems.OK)
+		}
+		ann.expect(order("new", 3), dems.OK)
+		ann.expect(order("new", 3), dems.AccountLimit)
+	})
+}
+
+func TestAccountsOfOneMailboxShareTheirLimits(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		for pupil := range 100 {
+			s.account(pupil, "teacher").spendBookings(3)
+		}
+		s.account(100, "teacher").expect(book, dems.AccountLimit)
+
+		writes := 0
+		for tag := range 100 {
+			writes += s.account(200+tag, "script").spendWrites(bookNothing)
+		}
+		if writes != 800 {
+			t.Errorf("the mailbox got %d writes, want 800", writes)
+		}
+		s.account("bob", "bob").spendBookings(1)
+	})
+}
+
+func TestRateOfWritesCountsEachLineAndLargeOrders(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		ann := s.account("ann", "ann")
+		var lines []dems.Command
+		for range 1000 {
+			lines = append(lines, ann.fill(dems.Command{Op: dems.GetBookingSchedule}), ann.fill(bookNothing))
+		}
+
+		applied := s.nodes.Applied()
+		var last error
+		for last == nil && len(lines) > 0 {
+			replies, err := s.limited.DoSome(ann.ctx, lines)
+			lines = lines[len(replies.Results):]
+			last = err
+		}
+		if writes := s.nodes.Applied() - applied; dems.CodeOf(last) != dems.RateLimited || writes != 300 {
+			t.Errorf("the batch ended with %v after %d writes, want rate_limited after 300", last, writes)
+		}
+		time.Sleep(2 * time.Second)
+		if writes := ann.spendWrites(bookNothing); writes != 1 {
+			t.Errorf("two seconds later, %d writes are allowed, want 1", writes)
+		}
+
+		if orders := s.account("bob", "bob").spendWrites(order("new", 990)); orders != 3 {
+			t.Errorf("%d orders of 990 seats are allowed, want 3", orders)
+		}
+	})
+}
+
+func TestCancellingWorksBeyondTheRate(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		held, full, plain := eventKey("seminar/TORE040135"), eventKey("seminar/TORE050135"), eventKey("seminar/TORE060135")
+		for _, event := range []dems.EventKey{held, full, plain} {
+			s.addEvent(event, 1, dems.Details{})
+		}
+		s.account("bob", "bob").expect(dems.Command{Op: dems.BookEvent, Event: full}, dems.OK)
+		ann := s.account("ann", "ann")
+		ann.expect(dems.Command{Op: dems.HoldSeat, Event: held, Seconds: 600}, dems.OK)
+		ann.expect(dems.Command{Op: dems.JoinWaitlist, Event: full}, dems.OK)
+		ann.expect(dems.Command{Op: dems.BookEvent, Event: plain}, dems.OK)
+		ticket := ann.expect(order("new", 2), dems.OK).Order.Items[0].Tickets[0].Number
+		ann.spendWrites(dems.Command{Op: dems.CancelEvent, Event: paid})
+
+		for _, removal := range []dems.Command{
+			{Op: dems.ReleaseHold, Event: held}, {Op: dems.LeaveWaitlist, Event: full}, {Op: dems.CancelEvent, Event: plain},
+			{Op: dems.CancelTicket, Party: dems.Party{Ticket: ticket}}, {Op: dems.CancelOrder, Party: dems.Party{OrderID: "family"}},
+		} {
+			ann.expect(removal, dems.OK)
+			ann.expect(removal, dems.RateLimited) // there is nothing left to remove
+		}
+
+		time.Sleep(5 * 2 * time.Second) // only pays for the five removals
+		ann.expect(book, dems.RateLimited)
+	})
+}
+
+func TestRemovalsThatTheNodesRejectAreLimitedToo(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		ann := s.account("ann", "ann")
+		s.as(manager, "").expect(dems.Command{Op: dems.BookEvent, Customer: ann.id, Event: paid}, dems.OK)
+		if writes := ann.spendWrites(dems.Command{Op: dems.CancelEvent, Event: paid}); writes != 300+100 {
+			t.Errorf("%d attempts to cancel a paid ticket reached the nodes, want 400", writes)
+		}
+	})
+}
+
+func TestReadsBeyondTheRateAreAnsweredButNotLogged(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		ann := s.account("ann", "ann")
+		read := ann.fill(dems.Command{Op: dems.GetBookingSchedule})
+		for range 200 {
+			_, err := s.limited.Read(ann.ctx, read)
+			for lines := []dems.Command{read, read}; err == nil && len(lines) > 0; {
+				replies, failure := s.limited.DoSome(ann.ctx, lines)
+				lines = lines[len(replies.Results):]
+				err = failure
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if s.nodes.loggedReads != 300 || s.omitted != 300 {
+			t.Errorf("of 600 reads, %d were logged and %d summarised, want 300 each", s.nodes.loggedReads, s.omitted)
+		}
+	})
+}
+
+func TestNoLimitsLiftsThem(t *testing.T) {
+	run(t, accountlimits.Config{NoLimits: true}, func(s *site) {
+		ann := s.account("ann", "ann")
+		ann.spendBookings(500)
+		ann.expect(dems.Command{Op: dems.HoldSeat, Event: paid, Seconds: 60}, dems.OK)
+	})
+}
+
+func TestNoPaidHolds(t *testing.T) {
+	run(t, accountlimits.Config{NoPaidHolds: true, NoLimits: true}, func(s *site) {
+		ann := s.account("ann", "ann")
+		hold := dems.Command{Op: dems.HoldSeat, Event: paid, Seconds: 60}
+		cart := order("", 1)
+		cart.Seconds = 60
+		cart.Items = &[]dems.Item{{Event: free, Seats: 1}, {Event: paid, Seats: 1}}
+		ann.expect(hold, dems.ForbiddenRole)
+		ann.expect(cart, dems.ForbiddenRole)
+		if _, err := s.limited.DoSome(ann.ctx, []dems.Command{ann.fill(hold)}); dems.CodeOf(err) != dems.ForbiddenRole {
+			t.Errorf("a line of a batch got %v, want forbidden_role", err)
+		}
+
+		s.account("regular", "").expect(hold, dems.OK)
+		ann.expect(dems.Command{Op: dems.JoinWaitlist, Event: paid}, dems.ForbiddenRole)
+		ann.expect(dems.Command{Op: dems.HoldSeat, Event: free, Seconds: 60}, dems.OK)
+	})
+}
