@@ -19,8 +19,7 @@ const (
 	qrCodesPath = "/v1/qr-codes"
 	// qrScale is the width in pixels of a module (one square of a QR code) in a PNG or SVG file.
 	qrScale = 8
-	// fewQRCodes is the most codes in a request that doesn't count as large. It covers a family's tickets. Encoding that
-	// many takes about half a millisecond.
+	// fewQRCodes is the most codes in a request that doesn't count as large. It covers a family's tickets.
 	fewQRCodes = 10
 )
 

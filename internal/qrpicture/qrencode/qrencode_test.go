@@ -1,10 +1,15 @@
 package qrencode
 
 import (
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/makiuchi-d/gozxing/qrcode/decoder"
+
 	"dems"
+	"dems/test/testscale"
 )
 
 // TestRandomTicketCodesScan in frontend/internal/qrsearch reads the codes back.
@@ -21,6 +26,23 @@ func TestTicketsHaveOneSizeAndLevel(t *testing.T) {
 		const row, column = 4 + 8, 4 // with the quiet zone
 		if got := rows[row][column : column+2]; got != "01" {
 			t.Errorf("%s has the level %s, want 01", text, got)
+		}
+	}
+}
+
+func TestTicketIsWhatTheLibraryDraws(t *testing.T) {
+	random := rand.NewChaCha8([32]byte{1})
+	for range testscale.Of(1000, 100_000) {
+		var code dems.TicketCode
+		_, _ = random.Read(code[:])                                                // it never fails
+		modules, err := encode(code.String(), decoder.ErrorCorrectionLevel_Q, nil) // the library chooses the mask
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		want := rowsOf(len(modules), func(x, y int) byte { return byte(modules[y][x]) })
+		if got := Ticket(code); !slices.Equal(got, want) {
+			t.Fatalf("%s is\n%s\nwant\n%s", code, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 	}
 }
