@@ -3,7 +3,7 @@
 import {moment} from '../common/captions.js';
 import {count} from '../common/words.js';
 
-/** @typedef {{customerID: string, name?: string, city?: string, since?: string, bookings?: number}} Account */
+/** @typedef {{customerID: string, name?: string, city?: string, updatedAt?: string, bookings?: number}} Account */
 
 /**
  * accountLabels returns a different label for each of accounts. An older front end sends only their names.
@@ -11,11 +11,11 @@ import {count} from '../common/words.js';
  * @param {Account[]} accounts
  */
 export function accountLabels(session, accounts) {
-  const labels = accounts.map(({name, city, since, bookings}) => {
+  const labels = accounts.map(({name, city, updatedAt, bookings}) => {
     const facts = [
       city && !session.hasOneCity && session.cityName(city),
       bookings !== undefined && count(bookings, 'booking'),
-      since && `updated ${moment(since)}`,
+      updatedAt && `updated ${moment(updatedAt)}`,
     ];
     return {name: name || 'Guest without a name', facts: facts.filter(Boolean).join(', ')};
   });

@@ -41,7 +41,7 @@ export function choicesFor(view, event) {
 
   const hasSeat = Boolean(hold) || fits(event, view.seatsWanted);
   if (!hasSeat && view.forbidsHolding(event)) {
-    return options(askAboutWaiting, !session.isStranger && button(view, event, 'next', 'Next available'));
+    return options(askAboutWaiting);
   }
   if (session.isStranger) {
     return forStranger(view, event, hasSeat);
