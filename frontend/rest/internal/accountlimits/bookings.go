@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"dems"
-	"dems/internal/wait"
 )
 
 // CanBook reports whether op can give its customer a ticket, or change one. Joining a waiting list counts, too. Otherwise,
@@ -48,23 +47,33 @@ func (c *Cluster) book(ctx context.Context, who caller, command *dems.Command, e
 		return errTooManyBookings(pause)
 	}
 
-	// An unknown outcome isn't counted, or the retries during an outage would spend the allowance. So a caller must not be
-	// able to cause one by disconnecting.
-	ctx, cancel := wait.OnlyDeadline(ctx)
-	defer cancel()
 	result, err := execute(ctx)
-
-	hasBooked := err == nil && hasTakenEffect(result) && !hasOnlyTicketsOf(result.Order, before)
+	isDone := err == nil && hasTakenEffect(result)
+	hasBooked := isDone && !hasOnlyTicketsOf(result.Order, before)
 	switch {
 	case isCounted && !hasBooked:
 		allowed.Refund(1)
 	case !isCounted && hasBooked:
 		allowed.Charge(1)
 	}
+	if isDone && !hasBooked && seatsOf(result.Order) < seatsOf(before) {
+		c.countPartialCancellation(who)
+	}
 	if err == nil && result.Code != dems.OK {
 		forgetKey()
 	}
 	return err
+}
+
+// countPartialCancellation counts the cancellation of some of an order's tickets as a booking of the mailbox. Each causes an
+// email, so an order could otherwise cause one for every seat.
+func (c *Cluster) countPartialCancellation(who caller) { c.limits.bookings.mailboxes.Charge(who.mailbox) }
+
+func seatsOf(order *dems.Order) (seats uint32) {
+	for _, item := range order.Items {
+		seats += item.Seats
+	}
+	return seats
 }
 
 // bookedOrder returns the booked order that command would update, or nil.

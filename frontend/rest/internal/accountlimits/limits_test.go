@@ -114,6 +114,22 @@ func TestAccountsOfOneMailboxShareTheirLimits(t *testing.T) {
 	})
 }
 
+func TestCancellingSeatBySeatCountsForTheMailbox(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		for tag := range 3 { // each causes 100 emails
+			account := s.account(tag, "script")
+			tickets := account.expect(order("new", 100), dems.OK).Order.Items[0].Tickets
+			for _, ticket := range tickets[:50] {
+				account.expect(dems.Command{Op: dems.CancelTicket, Party: dems.Party{Ticket: ticket.Number}}, dems.OK)
+			}
+			for seats := uint32(49); seats > 0; seats-- {
+				account.expect(order("", seats), dems.OK)
+			}
+		}
+		s.account(3, "script").expect(book, dems.AccountLimit)
+	})
+}
+
 func TestRateOfWritesCountsEachLineAndLargeOrders(t *testing.T) {
 	run(t, accountlimits.Config{}, func(s *site) {
 		ann := s.account("ann", "ann")

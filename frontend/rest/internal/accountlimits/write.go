@@ -5,19 +5,32 @@ import (
 
 	"dems"
 	"dems/frontend/internal/removal"
+	"dems/internal/wait"
 )
 
 // execution sends a write to the nodes. It returns either a result or an error.
 type execution func(ctx context.Context) (*dems.Result, error)
 
 // write calls execute, unless a limit forbids who to send command.
-func (c *Cluster) write(ctx context.Context, who caller, command *dems.Command, execute execution) error {
-	if wait := c.limits.writes.of(who).Take(weightOf(command)); wait > 0 {
+func (c *Cluster) write(ctx context.Context, who caller, command *dems.Command, send execution) error {
+	execute := func(ctx context.Context) (*dems.Result, error) {
+		// An unknown outcome isn't counted, or the retries during an outage would spend the daily limit. So a caller must
+		// not be able to cause one by disconnecting.
+		ctx, cancel := wait.OnlyDeadline(ctx)
+		defer cancel()
+		result, err := send(ctx)
+		if err == nil && command.Op == dems.CancelTicket && hasTakenEffect(result) {
+			c.countPartialCancellation(who)
+		}
+		return result, err
+	}
+
+	if pause := c.limits.writes.of(who).Take(weightOf(command)); pause > 0 {
 		if c.removesSomething(ctx, command) && c.limits.removals.of(who).Take(1) == 0 {
 			return c.remove(ctx, who, execute)
 		}
 		c.config.Omitted(who.account)
-		return errTooManyWrites(wait)
+		return errTooManyWrites(pause)
 	}
 
 	if c.config.NoPaidHolds {
