@@ -12,6 +12,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -90,6 +91,7 @@ type guest struct {
 // guestResponse has the fields of all responses that these tests read.
 type guestResponse struct {
 	status     int
+	sequence   int
 	retryAfter string
 	body       []byte
 
@@ -121,6 +123,7 @@ func (g *guest) send(method, path, body string) (r guestResponse) {
 	}
 	defer response.Body.Close()
 	r.status = response.StatusCode
+	r.sequence, _ = strconv.Atoi(response.Header.Get("Dems-Sequence")) // 0 without the header
 	r.retryAfter = response.Header.Get("Retry-After")
 	r.body, _ = io.ReadAll(response.Body)
 	_ = json.Unmarshal(r.body, &r) // not every response is one JSON object

@@ -108,8 +108,7 @@ func TestRequestsBeyondARateLeaveOnlyASummary(t *testing.T) {
 	t.Parallel()
 	s := startGuestSite(t)
 	g := s.signIn("ann@example.org")
-	g.expect("POST", myBookings, eventBody(freeEvent, ""), 201, "")
-	before := s.Sequence()
+	first := g.expect("POST", myBookings, eventBody(freeEvent, ""), 201, "")
 	for range 1000 {
 		g.send("DELETE", myBookings+"/"+paidEvent, "")
 		g.send("GET", myBookings, "")
@@ -117,19 +116,19 @@ func TestRequestsBeyondARateLeaveOnlyASummary(t *testing.T) {
 	}
 	g.send("POST", "/v1/batch", batchOf(1000, freeEvent, "getBooking"))
 
-	// The limits are 300, 300 and 100. The margin is for what they regain on a slow machine.
-	if entries := s.Sequence() - before; entries > 500 {
-		t.Fatalf("1,000 rejected writes left %d entries", entries)
-	}
 	harness.Eventually(t, harness.ReadyDeadline, "the same limit for her contact", func() error {
 		if r := g.send("PUT", myContact, `{"name":"Ann"}`); r.Code != "rate_limited" {
 			return fmt.Errorf("got %v", r)
 		}
 		return nil
 	})
-	g.expect("DELETE", myBookings+"/"+freeEvent, "", 200, "")
+	last := g.expect("DELETE", myBookings+"/"+freeEvent, "", 200, "")
 	g.expect("DELETE", myContact, "", 200, "")
 
+	// The limits are 300 writes, 100 lines and 300 reads. The margins are for what they regain on a slow machine.
+	if entries := last.sequence - first.sequence; entries < 300 || entries > 600 {
+		t.Errorf("1,000 rejected writes left %d entries", entries)
+	}
 	s.WaitForLog("fe1", "omitted")
 	if lines := s.Logged([]string{"fe1"}, "invalid_sign_in_code"); lines == 0 || lines > 150 {
 		t.Errorf("1,000 wrong links left %d lines", lines)
