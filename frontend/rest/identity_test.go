@@ -98,6 +98,7 @@ var roleTable = map[string]string{
 	"previewImport":      "manager",
 	"import":             "manager",
 	"previewPlan":        "manager",
+	"findAccounts":       "manager",
 	"searchContacts":     "manager",
 	"writeContacts":      "manager",
 	"getAudience":        "manager",

@@ -36,7 +36,7 @@ func TestImportUsesAnAccountOnRequest(t *testing.T) {
 	s.expect(412, strings.Replace(confirm, "&accounts=use", "", 1), zoesList)
 	s.expect(200, confirm, zoesList, `"booked":1`)
 	s.expect(200, confirm, zoesList, `"booked":0`, `"unchanged":1`)
-	s.expect(200, s.requestAfterPreview(options, zoesList), zoesList, `"booked":0`, `"unchanged":1`)
+	s.expect(200, previewImport+options, zoesList, `"offered":1`, "second seat")
 
 	s.expect(200, "GET /v1/customers/MTLC:zoe/contact", "", strings.Trim(zoesAccount, "{}"))
 	s.expect(404, "GET /v1/customers/TORC:7/contact", "")
@@ -49,11 +49,11 @@ func TestConfirmationCoversOnlyThePreviewedAccounts(t *testing.T) {
 	s.expect(412, confirm, zoesList)
 }
 
-func TestOnlyTheSameOrderIsRecognisedWithoutTheOption(t *testing.T) {
+func TestOnlyTheSameOrderIsRecognised(t *testing.T) {
 	const order = "Order #,Name,Email\n7001,Zoë Côté,zoe@example.org\n"
 	s := newSiteWithAccount(t, "TORC:zoe")
 	s.expect(200, s.requestAfterPreview(toHamlet+"&accounts=use", order), order, `"booked":1`)
-	s.expect(200, previewImport+toHamlet, order, `"booked":0`, `"unchanged":1`)
+	s.expect(200, previewImport+toHamlet+"&accounts=use", order, `"booked":0`, `"unchanged":1`)
 
 	another := strings.Replace(order, "7001", "7002", 1)
 	s.expect(200, previewImport+toHamlet, another, `"offered":1`, `"customerID":"TORC:7002"`)

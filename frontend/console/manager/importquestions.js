@@ -57,8 +57,8 @@ export function questions(file, preview, session) {
       'Check the changes below first. Two files can use the same customer number for different people. ' +
       'If you keep the contacts, these rows are still booked, and any emailed tickets go to the stored address.'),
     'accounts': () => form.tick('accounts', 'Use the guests’ existing accounts',
-      'Some rows have the name and address of a guest who can already sign in. If you clear this, those who have not ' +
-      'booked this event get a second customer ID.', 'use'),
+      'Some rows have the name and address of a guest who can already sign in. If you clear this, those guests get a ' +
+      'second customer ID, and may get a second seat.', 'use'),
     'shorten': () => form.tick('shorten', 'Shorten text that is too long', 'Line breaks in titles become spaces.'),
     'skip-invalid': () => form.tick('skip-invalid', 'Skip the rows with problems', 'The other rows will be imported.'),
   };

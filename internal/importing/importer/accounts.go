@@ -25,8 +25,8 @@ type AccountCounts struct {
 type accountMatches struct {
 	used    rowList // because of --accounts use
 	added   rowList // likewise, but they add an order to the account's seats
-	booked  rowList // the account already has the booking
-	offered rowList
+	offered rowList // they would be used with the option
+	doubled rowList // likewise, and the account already has the booking
 	kept    rowList // the rows keep their IDs with any option
 
 	isUnsupported bool // the front end cannot search for accounts
@@ -228,17 +228,16 @@ func (p *Plan) chooseAccount(g *newGuest, present, claimed map[booking]bool) {
 		return
 	case isAbsentGuest && !g.KeepsID && p.storesContacts() && p.options.Accounts != Use: // findCorrectedGuests decides
 		return
-	case hasBooking: // it needs no option, because an import of this file with the option may have booked it
-		matches.booked.add(place)
-		p.options.AccountOf[g.customer] = account
-	case p.options.Accounts == Use && g.hasSeats(account, present):
+	case p.options.Accounts != Use && hasBooking:
+		matches.doubled.add(place)
+	case p.options.Accounts != Use:
+		matches.offered.add(place)
+	case !hasBooking && g.hasSeats(account, present):
 		matches.added.add(place)
 		p.options.AccountOf[g.customer] = account
-	case p.options.Accounts == Use:
+	default:
 		matches.used.add(place)
 		p.options.AccountOf[g.customer] = account
-	default:
-		matches.offered.add(place)
 	}
 
 	for _, row := range g.rows {
@@ -287,8 +286,8 @@ func (p *Plan) noteAccounts() {
 	warn(&matches.used, "these rows are for the existing accounts that have their names and addresses: %s")
 	warn(&matches.added, "these rows are new orders for accounts that already have seats at the event: %s; remove a row "+
 		"if it describes those seats")
-	warn(&matches.booked, "these rows match accounts that have already booked, so they are for those accounts: %s; "+
-		"--accounts ignore books them as other people")
+	warn(&matches.doubled, "these rows match accounts that have already booked, so those guests get a second seat: %s; "+
+		"--accounts use leaves each with the seat of the account")
 	warn(&matches.kept, "these rows match an account but keep their own customer IDs, so the guest may get a second seat: %s; "+
 		"to prevent that, remove the row, or enter the account's ID in a customerID column")
 	warn(&matches.offered, "these new rows have the name and address of an account, but get separate customer IDs: %s; "+
@@ -301,10 +300,14 @@ func (p *Plan) noteAccounts() {
 // AccountCounts returns nil unless an account is used or offered.
 func (p *Plan) AccountCounts() *AccountCounts {
 	matches := p.options.matches
-	if matches == nil || len(p.options.AccountOf)+matches.offered.count == 0 {
+	if matches == nil {
 		return nil
 	}
-	return &AccountCounts{Used: len(p.options.AccountOf), Offered: matches.offered.count}
+	counts := AccountCounts{Used: len(p.options.AccountOf), Offered: matches.offered.count + matches.doubled.count}
+	if counts == (AccountCounts{}) {
+		return nil
+	}
+	return &counts
 }
 
 // UsedAccounts returns the IDs that are replaced by accounts, in order, each with its account.

@@ -76,7 +76,8 @@ func TestRowsThatMatchAnAccount(t *testing.T) {
 		{name: "no name", accounts: "TORC:a", list: "Name,Email\n,zoe@x.org\n", option: use, want: "derived"},
 		{name: "a namesake", accounts: "TORC:a", list: "Name,Email\nZoë Côté,zoe+2@x.org\n", option: use, want: "derived"},
 		{name: "not coming", accounts: "TORC:a", list: "Name,Email,Status\nZoë Côté,zoe@x.org,cancelled\n", option: use},
-		{name: "she has booked", accounts: "TORC:a+", list: zoe, want: "TORC:a", wantWarning: true},
+		{name: "she has booked", accounts: "TORC:a+", list: zoe, option: use, want: "TORC:a", wantWarning: true},
+		{name: "a second seat", accounts: "TORC:a+", list: zoe, want: "TORC:a derived", wantWarning: true},
 		{name: "ignored", accounts: "TORC:a+", list: zoe, option: "accounts=ignore", want: "TORC:a derived"},
 		{name: "in another city", accounts: "MTLC:a", list: zoe, option: use, want: "MTLC:a", wantWarning: true},
 		{name: "one is local", accounts: "MTLC:a TORC:c TORC:b", list: zoe, option: use, want: "TORC:b", wantWarning: true},
@@ -105,7 +106,7 @@ func TestRowsThatMatchAnAccount(t *testing.T) {
 				if strings.Contains(notes, "account") != test.wantWarning || strings.Contains(strings.ToLower(notes), "zo") {
 					t.Errorf("got the notes %q; want a warning: %t, and no name or address", notes, test.wantWarning)
 				}
-				for _, again := range []string{test.option, "", use} {
+				for _, again := range []string{test.option, use} {
 					m.importFor(test.list, flags+" "+again)
 					if got := m.guestIDs(); got != test.want {
 						t.Errorf("after another import with %q, got the guests %q, want %q", again, got, test.want)

@@ -61,8 +61,8 @@ const (
 	Keep  ContactChoice = "keep"
 )
 
-// AccountChoice is the action for a new row that matches an account. Without it, the row gets a warning, and is for
-// the account only if that already has its booking.
+// AccountChoice is the action for a new row that matches an account. Without it, the row keeps its ID, and gets a
+// warning.
 type AccountChoice string
 
 // The choices.

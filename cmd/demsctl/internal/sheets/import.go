@@ -128,7 +128,7 @@ when uncompressed.`,
 		"what to do with a contact that needs confirmation: apply (store it) or keep (only book the row)")
 	flags.String(importer.FlagAccounts, "",
 		"what to do with a new row that has the name and address of an account: use (book it for the account) or "+
-			"ignore (book it under its own ID)")
+			"ignore (do not look for accounts, or warn of them)")
 	flags.StringVar(&job.rejects, "rejects", "",
 		"write the rows that were not imported to this `file`, with the reasons; - means standard output")
 	flags.StringVar(&job.sheet, "sheet", "",
