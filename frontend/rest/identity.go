@@ -160,6 +160,7 @@ func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 func (a *authenticator) anonymousIdentity(ctx context.Context) identityBody {
 	body := identityBody{Authentication: "token", SignIns: a.signIns(), PublicEvents: a.publicEvents, venue: a.venue}
 	body.emailSignIn = a.emailSignIn()
+	body.NoPaidHolds = body.EmailSignIn && a.noPaidHolds // the visitor would get an account
 	if a.publicEvents {
 		body.Cities, _ = a.cities.withoutWaiting(ctx)
 	}

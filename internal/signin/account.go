@@ -12,8 +12,10 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/contact"
-	"dems/internal/wait"
 )
+
+// creationTimeout limits the write of a new account. It allows for an election.
+const creationTimeout = 10 * time.Second
 
 var errTooManyGuesses = dems.Errorf(dems.RateLimited, "Too many wrong codes were entered. Open the link in the message, or wait a minute.")
 
@@ -96,8 +98,9 @@ func (s *Service) Accounts(ctx context.Context, address contact.Address, choice 
 
 	// PreconditionFailed means that a simultaneous attempt has created the account. The second read finds either one.
 	err = s.limits.createAccount(address, func() error {
-		// An unknown outcome isn't counted, so a caller must not be able to cause one by disconnecting.
-		ctx, cancel := wait.OnlyDeadline(ctx)
+		// An unknown outcome isn't counted, or an outage could lock a new guest out for hours. So a caller must not be able
+		// to cause one, by disconnecting or by arriving just before its deadline.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), creationTimeout)
 		defer cancel()
 		return s.config.Cluster.Apply(ctx, contact.AddAccount(newCustomerID(choice.City), choice.Name, address, time.Now()))
 	})

@@ -19,13 +19,14 @@ var errTooManyRequests = dems.Errorf(dems.RateLimited, "Too many sign-ins were r
 // request is a request for a message that the limits have allowed.
 type request struct {
 	Visit
-	network  netip.Prefix
-	accounts []cluster.Contact // those of the address
-	result   chan mail.Result  // set only for a delivery test
+	network    netip.Prefix
+	hasAccount bool
+	revoked    time.Time        // see Service.revocationOf
+	result     chan mail.Result // set only for a delivery test
 }
 
 func (r *request) audience() audience {
-	if len(r.accounts) > 0 {
+	if r.hasAccount {
 		return knownGuests
 	}
 	return newGuests
@@ -65,8 +66,12 @@ func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix
 	if err != nil {
 		return Receipt{}, err
 	}
+	revoked, err := s.revocationOf(ctx, visit.Address)
+	if err != nil {
+		return Receipt{}, err
+	}
 	receipt := Receipt{MayNotArrive: s.limits.noteRequest(network, visit.Address)}
-	r := &request{Visit: visit, network: network, accounts: accounts}
+	r := &request{Visit: visit, network: network, hasAccount: len(accounts) > 0, revoked: revoked}
 	if !s.limits.takeMessage(r) {
 		return receipt, nil
 	}
@@ -95,7 +100,7 @@ func (s *Service) render(r *request) *message.Message {
 
 	// The message goes to the canonical address, because that is the one which the code proves.
 	site := s.config.Mailer.Site()
-	subject := codeSubject{cluster: id, address: r.Address.Canonical, revoked: s.config.Revocations.load().latestOf(r.accounts)}
+	subject := codeSubject{cluster: id, address: r.Address.Canonical, revoked: r.revoked}
 	now := time.Now()
 	// A link has its time in whole seconds, which must not be before a revocation in the same second.
 	link := site.URL + "/#" + LinkPrefix + active.seal(id, r.Visit, later(now, subject.revoked.Add(time.Second)))

@@ -2,6 +2,8 @@ package signin
 
 import (
 	"context"
+	"hash/maphash"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -18,17 +20,19 @@ type Revocations struct {
 
 type revoked struct {
 	isUnknown bool
-	before    map[dems.UserID]time.Time
-	latest    time.Time // of before
+	before    map[dems.UserID]time.Time // only those that can still concern a code
+	// byAddress has the same times by a hash of the customers' addresses. It is nil until the contacts have been read.
+	byAddress atomic.Pointer[map[uint64]time.Time]
 }
+
+var addressSeed = maphash.MakeSeed()
 
 // Set replaces the revocations. Its argument is that of access.Verifier.SetRevocations, so nil means that they are unknown.
 func (r *Revocations) Set(revocations map[string]time.Time) {
 	next := &revoked{isUnknown: revocations == nil, before: map[dems.UserID]time.Time{}}
 	for subject, before := range revocations {
-		if user, _ := dems.ParseUserID(subject); user.IsCustomer() {
+		if user, _ := dems.ParseUserID(subject); user.IsCustomer() && time.Since(before) <= proofLifetime+time.Minute {
 			next.before[user] = later(next.before[user], before)
-			next.latest = later(next.latest, before)
 		}
 	}
 	r.current.Store(next)
@@ -43,26 +47,29 @@ func (r *Revocations) load() *revoked {
 	return &revoked{}
 }
 
-// latestOf returns the time of the last revocation of any of accounts, or the zero time.
-func (r *revoked) latestOf(accounts []cluster.Contact) (latest time.Time) {
-	for i := range accounts {
-		latest = later(latest, r.before[accounts[i].Customer])
-	}
-	return latest
-}
-
 func later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
 // revocationOf returns the time before which codes and links for address are void. A code proves an address and not an
-// account, so the revocation of any of its accounts counts.
+// account, so the revocation of any customer with that address counts, even one who may no longer sign in.
 func (s *Service) revocationOf(ctx context.Context, address contact.Address) (time.Time, error) {
 	current := s.config.Revocations.load()
-	switch {
-	case current.isUnknown:
+	if current.isUnknown {
 		return time.Time{}, &dems.Error{Code: dems.Unavailable}
-	case time.Since(current.latest) > proofLifetime+time.Minute: // older codes have expired, so the read can be saved
-		return time.Time{}, nil
 	}
-	accounts, err := s.config.Cluster.FindContacts(ctx, cluster.ContactSearch{Address: address.Canonical})
-	return current.latestOf(accounts), err
+
+	if current.byAddress.Load() == nil {
+		byAddress := map[uint64]time.Time{}
+		for customers := range slices.Chunk(slices.Collect(maps.Keys(current.before)), dems.MaxPage) {
+			contacts, err := s.config.Cluster.FindContacts(ctx, cluster.ContactSearch{Customers: customers})
+			if err != nil {
+				return time.Time{}, err
+			}
+			for i := range contacts {
+				hash := maphash.String(addressSeed, contacts[i].Address)
+				byAddress[hash] = later(byAddress[hash], current.before[contacts[i].Customer])
+			}
+		}
+		current.byAddress.Store(&byAddress)
+	}
+	return (*current.byAddress.Load())[maphash.String(addressSeed, address.Canonical)], nil
 }

@@ -63,3 +63,18 @@ func TestRevocationEndsOlderCodesAndLinks(t *testing.T) {
 		})
 	}
 }
+
+func TestRevokedCodeCreatesNoAccountAfterSignInIsTurnedOff(t *testing.T) {
+	run(t, func(s *site, f frontEnd) {
+		ann, _ := s.register(f, "ann@example.org")
+		old := s.request(f, "ann@example.org", home)
+		time.Sleep(time.Second)
+		f.learn(map[string]time.Time{ann.Customer.String(): time.Now()})
+		ann.SignIn = false
+		s.locked(func() { s.contacts[ann.Customer] = ann })
+
+		s.expect("the code", s.check(f, s.address(old.To), old.SignInCode, home), dems.InvalidSignInCode)
+		_, err := f.OpenLink(t.Context(), linkIn(old))
+		s.expect("the link", err, dems.InvalidSignInCode)
+	})
+}

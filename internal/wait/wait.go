@@ -63,11 +63,3 @@ func IsClosed(done <-chan struct{}) bool {
 		return false
 	}
 }
-
-// OnlyDeadline returns a context that expires with ctx, but isn't cancelled with it. If ctx has no deadline, it returns ctx.
-func OnlyDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	if deadline, has := ctx.Deadline(); has {
-		return context.WithDeadline(context.WithoutCancel(ctx), deadline)
-	}
-	return ctx, func() {}
-}

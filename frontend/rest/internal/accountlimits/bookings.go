@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"dems"
 )
@@ -19,55 +20,59 @@ func CanBook(op dems.Op) bool {
 }
 
 // book executes a booking within the daily limit. It counts the booking in advance, so that simultaneous ones can't
-// exceed the limit, and takes that back unless the booking takes effect.
+// exceed the limit, and takes that back if nothing was booked. An unknown outcome stays counted, because a caller can
+// cause one by disconnecting.
 func (c *Cluster) book(ctx context.Context, who caller, command *dems.Command, execute execution) error {
 	allowed := c.limits.bookings.of(who)
 	key := who.account + " " + command.Key
 	// Even at the limit, a guest who has missed a response must learn that she has a ticket.
-	isRetry := command.Key != "" && !c.limits.keys.Take(key)
-	forgetKey := func() {
-		if command.Key != "" && !isRetry {
-			c.limits.keys.Refund(key)
-		}
-	}
+	isRetry := command.Key != "" && !c.limits.keys.Allows(key)
 
-	pause := allowed.Take(1)
-	isCounted := pause == 0
+	var pause time.Duration
+	if !isRetry {
+		pause = allowed.Take(1)
+	}
+	isCounted := !isRetry && pause == 0
+	isKeyNew := isCounted && command.Key != "" && c.limits.keys.Take(key)
 
 	// An order can also be repeated without a key, or lose seats. Only a read shows that, so the usual new order, which
 	// has a key and is within the limit, is spared it.
 	var before *dems.Order
-	if !isRetry && (!isCounted || command.Key == "") {
+	if pause > 0 || command.Key == "" {
 		before = c.bookedOrder(ctx, command)
 	}
 	// A concurrent cancellation can make that read outdated. The order then overdraws the allowance, so it works only once.
-	if !isCounted && !isRetry && (!onlyKeeps(command, before) || allowed.IsOverdrawn()) {
-		forgetKey()
+	if pause > 0 && (!onlyKeeps(command, before) || allowed.IsOverdrawn()) {
 		c.config.Omitted(who.account)
 		return errTooManyBookings(pause)
 	}
 
 	result, err := execute(ctx)
 	isDone := err == nil && hasTakenEffect(result)
-	hasBooked := isDone && !hasOnlyTicketsOf(result.Order, before)
+	mayHaveBooked := isUnknown(err) || isDone && !hasOnlyTicketsOf(result.Order, before)
 	switch {
-	case isCounted && !hasBooked:
+	case isCounted && !mayHaveBooked:
 		allowed.Refund(1)
-	case !isCounted && hasBooked:
+	case isRetry && !isDone: // the first attempt was counted, so the retries during an outage cost nothing
+	case !isCounted && mayHaveBooked:
 		allowed.Charge(1)
 	}
-	if isDone && !hasBooked && seatsOf(result.Order) < seatsOf(before) {
+	if isDone && !mayHaveBooked && seatsOf(result.Order) < seatsOf(before) {
 		c.countPartialCancellation(who)
 	}
-	if err == nil && result.Code != dems.OK {
-		forgetKey()
+
+	// The nodes may not have stored the key of a rejection, so another booking could pass the limit with it.
+	if isRejected := !isUnknown(err) && (err != nil || result.Code != dems.OK); isKeyNew && isRejected {
+		c.limits.keys.Refund(key)
 	}
 	return err
 }
 
 // countPartialCancellation counts the cancellation of some of an order's tickets as a booking of the mailbox. Each causes an
 // email, so an order could otherwise cause one for every seat.
-func (c *Cluster) countPartialCancellation(who caller) { c.limits.bookings.mailboxes.Charge(who.mailbox) }
+func (c *Cluster) countPartialCancellation(who caller) {
+	c.limits.bookings.mailboxes.Charge(who.mailbox)
+}
 
 func seatsOf(order *dems.Order) (seats uint32) {
 	for _, item := range order.Items {

@@ -47,27 +47,39 @@ func TestAccountGetsFiftyBookingsADay(t *testing.T) {
 func TestKeyOfARejectedBookingIsNoWayPastTheLimit(t *testing.T) {
 	run(t, accountlimits.Config{}, func(s *site) {
 		ann := s.account("ann", "ann")
-		ann.expect(dems.Command{Op: dems.BookEvent, Key: "spare"}, dems.InvalidEventID) // the nodes store no key for it
+		ann.expect(dems.Command{Op: dems.BookEvent, Key: "invalid"}, dems.InvalidEventID) // the nodes store no key for it
+		s.nodes.Fail(dems.Unavailable)
+		ann.expect(withKey(book, "unavailable"), dems.Unavailable)
 		ann.spendBookings(50)
-		ann.expect(withKey(book, "spare"), dems.AccountLimit)
+		ann.expect(withKey(book, "invalid"), dems.AccountLimit)
+		ann.expect(withKey(book, "unavailable"), dems.AccountLimit)
+
+		wasConcurrent := false
+		s.nodes.beforeLookup = func() {
+			ann.expect(withKey(book, "pending"), dems.AccountLimit)
+			wasConcurrent = true
+		}
+		if ann.expect(order("pending", 1), dems.AccountLimit); !wasConcurrent {
+			t.Error("the order was not read")
+		}
 	})
 }
 
-func TestOutageSpendsNoBookingsButDisconnectingDoes(t *testing.T) {
+func TestUnknownOutcomeCountsOnce(t *testing.T) {
 	run(t, accountlimits.Config{}, func(s *site) {
 		ann := s.account("ann", "ann")
-		for range 60 {
-			s.nodes.Fail(dems.Indeterminate)
-			ann.expect(book, dems.Indeterminate)
-		}
+		hasty := ann
+		var disconnect context.CancelFunc
+		hasty.ctx, disconnect = context.WithCancel(ann.ctx)
+		disconnect()
 
-		for range 50 {
-			hasty := ann
-			var disconnect context.CancelFunc
-			hasty.ctx, disconnect = context.WithTimeout(ann.ctx, time.Minute)
-			s.nodes.beforeWrite = func(context.Context) { disconnect() }
-			hasty.expect(book, dems.OK)
+		for range 60 {
+			hasty.expect(withKey(book, "retried"), dems.Indeterminate)
+		}
+		ann.expect(withKey(book, "retried"), dems.OK)
+		for range 49 {
 			ann.expect(cancel, dems.OK)
+			hasty.expect(book, dems.Indeterminate)
 		}
 		ann.expect(book, dems.AccountLimit)
 	})
@@ -87,7 +99,7 @@ func TestOrderCanBeRepeatedAndReducedAtTheLimit(t *testing.T) {
 		ticket := ann.expect(order("new", 3), dems.OK).Order.Items[0].Tickets[0].Number
 
 		// She cancels a ticket after the order was read, so repeating the order books a new one.
-		s.nodes.beforeWrite = func(context.Context) {
+		s.nodes.beforeWrite = func() {
 			s.nodes.beforeWrite = nil
 			ann.expect(dems.Command{Op: dems.CancelTicket, Party: dems.Party{Ticket: ticket}}, dems.OK)
 		}

@@ -33,13 +33,13 @@ func eventKey(text string) (key dems.EventKey) {
 // nodes is a state machine that counts the reads that real nodes would log.
 type nodes struct {
 	*fakecluster.Cluster
-	loggedReads int
-	beforeWrite func(ctx context.Context) // may be nil
+	loggedReads               int
+	beforeWrite, beforeLookup func() // may be nil
 }
 
 func (n *nodes) Do(ctx context.Context, command dems.Command) (frontend.Reply, error) {
 	if n.beforeWrite != nil {
-		n.beforeWrite(ctx)
+		n.beforeWrite()
 	}
 	reply, err := n.Cluster.Do(ctx, command)
 	if ctx.Err() != nil {
@@ -53,6 +53,13 @@ func (n *nodes) Read(ctx context.Context, command dems.Command) (frontend.Reply,
 		n.loggedReads++
 	}
 	return n.Cluster.Read(ctx, command)
+}
+
+func (n *nodes) ReadUnlogged(ctx context.Context, command dems.Command) (dems.Result, error) {
+	if n.beforeLookup != nil {
+		n.beforeLookup()
+	}
+	return n.Cluster.ReadUnlogged(ctx, command)
 }
 
 // DoSome executes all of commands, so a write that slips through with the first command is noticed.

@@ -5,7 +5,6 @@ import (
 
 	"dems"
 	"dems/frontend/internal/removal"
-	"dems/internal/wait"
 )
 
 // execution sends a write to the nodes. It returns either a result or an error.
@@ -14,12 +13,8 @@ type execution func(ctx context.Context) (*dems.Result, error)
 // write calls execute, unless a limit forbids who to send command.
 func (c *Cluster) write(ctx context.Context, who caller, command *dems.Command, send execution) error {
 	execute := func(ctx context.Context) (*dems.Result, error) {
-		// An unknown outcome isn't counted, or the retries during an outage would spend the daily limit. So a caller must
-		// not be able to cause one by disconnecting.
-		ctx, cancel := wait.OnlyDeadline(ctx)
-		defer cancel()
 		result, err := send(ctx)
-		if err == nil && command.Op == dems.CancelTicket && hasTakenEffect(result) {
+		if command.Op == dems.CancelTicket && (isUnknown(err) || err == nil && hasTakenEffect(result)) {
 			c.countPartialCancellation(who)
 		}
 		return result, err
@@ -72,3 +67,12 @@ func (c *Cluster) remove(ctx context.Context, who caller, execute execution) err
 }
 
 func hasTakenEffect(result *dems.Result) bool { return result.Code == dems.OK && !result.Replayed }
+
+// isUnknown reports whether a write that has failed with err may have been applied.
+func isUnknown(err error) bool {
+	switch dems.CodeOf(err) {
+	case dems.OK, dems.Unavailable, dems.RateLimited, dems.UpgradeRequired:
+		return false
+	}
+	return true
+}
