@@ -68,6 +68,20 @@ func TestAccountLimitIsARejection(t *testing.T) {
 		w.click("Cancel " + lectureLabel)
 		w.click("Yes, cancel it")
 		w.has(0, ".bookings .ticket")
+
+		// After a lost response, the limit says nothing about the first attempt, so the page has to keep asking.
+		evaluate[bool](w, `(() => {
+			const send = fetch;
+			window.attempts = 0;
+			window.fetch = (url, options) => {
+				const isWrite = ['PUT', 'POST'].includes(options?.method);
+				document.body.dataset.isRetried = isWrite && ++attempts > 2 || document.body.dataset.isRetried;
+				return isWrite && attempts === 1 ? Promise.reject(new TypeError('lost')) : send(url, options);
+			};
+			return true;
+		})()`)
+		w.click("Book: " + potteryLabel)
+		w.has(1, "body[data-is-retried=true]")
 	})
 
 	t.Run("accounts", func(t *testing.T) {

@@ -368,9 +368,10 @@ export class Action {
    * @param {Failure} failure
    * @param {boolean} isRetry
    */
-  #leavesDoubt({changedNothing, status, problem}, isRetry) {
+  #leavesDoubt({changedNothing, code, status, problem}, isRetry) {
     const lacksAccess = status === 401 || (status === 403 && !problem.sequence);
-    return !changedNothing || (isRetry && lacksAccess);
+    const hidesLostResponse = code === 'account_limit' && this.state === 'unknown';
+    return !changedNothing || (isRetry && lacksAccess) || hidesLostResponse;
   }
 
   /**
