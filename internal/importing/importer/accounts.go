@@ -15,23 +15,6 @@ import (
 // A guest who has signed in by email has an account, whose ID no file can derive. This file finds the new rows that
 // have the address and the name of an account, so that the guest need not get a second ID and a second seat.
 
-// AccountCounts counts the guests whose rows match an account.
-type AccountCounts struct {
-	Used    int `json:"used"`    // the rows are for the account
-	Offered int `json:"offered"` // they would be with --accounts use
-}
-
-// accountMatches has the first row of each guest who matches an account, by what the import does about it.
-type accountMatches struct {
-	used    rowList // because of --accounts use
-	added   rowList // likewise, but they add an order to the account's seats
-	offered rowList // they would be used with the option
-	doubled rowList // likewise, and the account already has the booking
-	kept    rowList // the rows keep their IDs with any option
-
-	isUnsupported bool // the front end cannot search for accounts
-}
-
 // newGuest is an ID in the file, with its rows that are not known to be booked.
 type newGuest struct {
 	listedGuest
@@ -39,6 +22,8 @@ type newGuest struct {
 	hasBooking bool          // it has one of the file's bookings, which another ID would book again
 	isAccount  bool          // the ID is itself a matching account
 	accounts   []dems.UserID // the other matching accounts
+
+	mayBeCorrection bool // see markCorrections
 }
 
 // booking is a guest's seats in one order. Without an order ID, it stands for any seats.
@@ -64,12 +49,12 @@ func (p *Plan) needsAccounts() bool {
 // matchAccounts sets p.options.matches, and p.options.AccountOf, with which the caller must plan again if it has entries.
 func (p *Plan) matchAccounts(ctx context.Context, cluster Cluster) error {
 	p.options.matches = new(accountMatches)
-	guests, err := p.listNewGuests()
+	guests, cancelled, err := p.listNewGuests()
 	if err != nil {
 		return err
 	}
 
-	guests, err = p.findAccounts(ctx, cluster, guests)
+	atAddress, err := p.findAccounts(ctx, cluster, slices.Concat(guests, cancelled))
 	switch needsUpgrade := dems.CodeOf(err) == dems.UpgradeRequired; {
 	case needsUpgrade && !feature.Has(p.options.Level, feature.Contacts): // nobody has an account
 		return nil
@@ -80,8 +65,19 @@ func (p *Plan) matchAccounts(ctx context.Context, cluster Cluster) error {
 		return err
 	}
 
-	present, err := p.readBookingsOf(ctx, cluster, guests)
+	unlisted := p.findUnlistedAccounts(guests, cancelled, atAddress)
+	guests = slices.DeleteFunc(guests, func(g *newGuest) bool { return len(g.accounts) == 0 && !unlisted.mayInclude(g) })
+	present, err := p.readBookingsOf(ctx, cluster, guests, unlisted.all())
 	if err != nil {
+		return err
+	}
+	for _, g := range guests {
+		g.dropBookedRows(present)
+	}
+	p.compareUnlistedAccounts(unlisted, guests, present)
+
+	guests = slices.DeleteFunc(guests, func(g *newGuest) bool { return len(g.accounts) == 0 || len(g.rows) == 0 })
+	if err := p.markCorrections(ctx, cluster, guests); err != nil {
 		return err
 	}
 	p.options.AccountOf = make(map[dems.UserID]dems.UserID)
@@ -92,17 +88,22 @@ func (p *Plan) matchAccounts(ctx context.Context, cluster Cluster) error {
 	return nil
 }
 
-// listNewGuests returns the guests who have a name, an address, and a row that is not known to be booked.
-func (p *Plan) listNewGuests() (guests []*newGuest, _ error) {
+// listNewGuests returns the guests who have an address and a row that is not known to be booked. It also returns one
+// guest for each cancelled row with an address.
+func (p *Plan) listNewGuests() (guests, cancelled []*newGuest, _ error) {
 	reading, err := p.readingWithContacts()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
+	onDate := p.bookedEventsByDate()
 	byID := make(map[dems.UserID]*newGuest)
 	for row, err := range reading.Rows() {
 		if err != nil {
-			return nil, err
+			return nil, nil, err
+		}
+		if row.CancelledGuest.Address.Canonical != "" {
+			cancelled = append(cancelled, p.cancelledGuest(row, onDate))
 		}
 		event, customer := p.eventOf(row), row.Command.Customer
 		if row.Cancelled || row.Command.Op != dems.BookEvent || p.invalid[row.Index] || !p.mayExist(event) {
@@ -125,17 +126,18 @@ func (p *Plan) listNewGuests() (guests []*newGuest, _ error) {
 		}
 	}
 	return slices.DeleteFunc(guests, func(g *newGuest) bool {
-		return len(g.rows) == 0 || g.isShared || g.Name == "" || g.Address.Canonical == ""
-	}), nil
+		return len(g.rows) == 0 || g.isShared || g.Address.Canonical == ""
+	}), cancelled, nil
 }
 
-// findAccounts returns the guests who match an account with another ID.
-func (p *Plan) findAccounts(ctx context.Context, cluster Cluster, guests []*newGuest) ([]*newGuest, error) {
+// findAccounts records the accounts that each guest matches. It returns all accounts at the guests' addresses.
+func (p *Plan) findAccounts(ctx context.Context, cluster Cluster, guests []*newGuest) (map[string][]dems.UserID, error) {
 	byAddress := make(map[string][]*newGuest)
 	for _, g := range guests {
 		byAddress[g.Address.Canonical] = append(byAddress[g.Address.Canonical], g)
 	}
 
+	atAddress := make(map[string][]dems.UserID)
 	for addresses := range slices.Chunk(slices.Collect(maps.Keys(byAddress)), dems.MaxPage) {
 		accounts, err := cluster.Accounts(ctx, addresses)
 		if err := cmp.Or(err, p.file.Proceed()); err != nil {
@@ -144,7 +146,9 @@ func (p *Plan) findAccounts(ctx context.Context, cluster Cluster, guests []*newG
 
 		for i := range accounts {
 			account, name := &accounts[i], nameWords(accounts[i].Name)
-			for _, g := range byAddress[canonicalAddress(account)] {
+			address := canonicalAddress(account)
+			atAddress[address] = append(atAddress[address], account.Customer)
+			for _, g := range byAddress[address] {
 				switch {
 				case len(name) == 0 || !slices.Equal(name, nameWords(g.Name)): // families and secretaries share addresses
 				case account.Customer == g.customer:
@@ -158,7 +162,7 @@ func (p *Plan) findAccounts(ctx context.Context, cluster Cluster, guests []*newG
 			}
 		}
 	}
-	return slices.DeleteFunc(guests, func(g *newGuest) bool { return len(g.accounts) == 0 }), nil
+	return atAddress, nil
 }
 
 // nameWords returns the same words for names that differ only in case, accents, spacing or word order.
@@ -168,17 +172,21 @@ func nameWords(name string) []string {
 	return words
 }
 
-// readBookingsOf returns the bookings that guests and their accounts have for the events of their rows.
-func (p *Plan) readBookingsOf(ctx context.Context, cluster Cluster, guests []*newGuest) (map[booking]bool, error) {
+// readBookingsOf returns the bookings that guests and their accounts have for the events of their rows, and those
+// of others.
+func (p *Plan) readBookingsOf(ctx context.Context, cluster Cluster, guests []*newGuest, others []guest) (map[booking]bool, error) {
 	asked := make(map[guest]bool)
+	for _, g := range others {
+		asked[g] = true
+	}
 	for _, g := range guests {
 		for _, row := range g.rows {
 			if !p.manages(row.event.ID.City) { // readBookings may not have asked
 				asked[guest{row.event, g.customer}] = true
 			}
-			for _, account := range g.accounts {
-				asked[guest{row.event, account}] = true
-			}
+		}
+		for _, account := range g.accountsAtEvents() {
+			asked[account] = true
 		}
 	}
 	if len(asked) == 0 {
@@ -199,16 +207,38 @@ func (p *Plan) readBookingsOf(ctx context.Context, cluster Cluster, guests []*ne
 	})
 }
 
-// chooseAccount decides whether the rows of g are for an account. present is from readBookingsOf, and claimed has the
-// bookings of accounts that earlier guests stand for.
-func (p *Plan) chooseAccount(g *newGuest, present, claimed map[booking]bool) {
+// dropBookedRows removes the rows that g's own ID has booked. present is from readBookingsOf.
+func (g *newGuest) dropBookedRows(present map[booking]bool) {
 	isBooked := func(row guestRow) bool { return present[booking{guest: guest{row.event, g.customer}}] }
 	g.hasBooking = g.hasBooking || slices.ContainsFunc(g.rows, isBooked)
 	g.rows = slices.DeleteFunc(g.rows, isBooked)
-	if len(g.rows) == 0 {
-		return
+}
+
+// markCorrections marks the guests who resemble an absent imported guest. A row that is for an account has no contact,
+// so findCorrectedGuests would miss it, and the guest would have both the old seat and a new one.
+func (p *Plan) markCorrections(ctx context.Context, cluster Cluster, guests []*newGuest) error {
+	if len(guests) == 0 || !p.storesContacts() || p.options.Similar == Add {
+		return nil
+	}
+	if err := p.readAbsentGuests(ctx, cluster); err != nil {
+		return err
 	}
 
+	for _, g := range guests {
+		for _, account := range g.accounts { // it only seems absent, because its row has another ID
+			delete(p.imported.contacts, account)
+		}
+	}
+	absent := p.absentByTrait()
+	for _, g := range guests {
+		g.mayBeCorrection = len(p.similarGuests(&g.listedGuest, absent)) > 0
+	}
+	return nil
+}
+
+// chooseAccount decides whether the rows of g are for an account. present is from readBookingsOf, and claimed has the
+// bookings of accounts that earlier guests stand for.
+func (p *Plan) chooseAccount(g *newGuest, present, claimed map[booking]bool) {
 	// Two IDs in a file are two seats, even if they have the same name. As one ID, they would get only one.
 	free := slices.DeleteFunc(slices.Clone(g.accounts), func(account dems.UserID) bool {
 		return slices.ContainsFunc(g.rows, func(row guestRow) bool {
@@ -227,6 +257,8 @@ func (p *Plan) chooseAccount(g *newGuest, present, claimed map[booking]bool) {
 		matches.kept.add(place)
 		return
 	case isAbsentGuest && !g.KeepsID && p.storesContacts() && p.options.Accounts != Use: // findCorrectedGuests decides
+		return
+	case g.mayBeCorrection && !hasBooking: // likewise; if the account has the booking, using it adds no seat
 		return
 	case p.options.Accounts != Use && hasBooking:
 		matches.doubled.add(place)
@@ -269,45 +301,6 @@ func (g *newGuest) bestAccount(accounts []dems.UserID, present map[booking]bool)
 		at = slices.IndexFunc(accounts, func(account dems.UserID) bool { return account.City == g.rows[0].event.ID.City })
 	}
 	return accounts[max(at, 0)], false
-}
-
-// noteAccounts lists the rows that match an account.
-func (p *Plan) noteAccounts() {
-	matches := p.options.matches
-	if matches == nil {
-		return
-	}
-
-	warn := func(rows *rowList, format string) {
-		if rows.count > 0 {
-			p.warn(format, rows)
-		}
-	}
-	warn(&matches.used, "these rows are for the existing accounts that have their names and addresses: %s")
-	warn(&matches.added, "these rows are new orders for accounts that already have seats at the event: %s; remove a row "+
-		"if it describes those seats")
-	warn(&matches.doubled, "these rows match accounts that have already booked, so those guests get a second seat: %s; "+
-		"--accounts use leaves each with the seat of the account")
-	warn(&matches.kept, "these rows match an account but keep their own customer IDs, so the guest may get a second seat: %s; "+
-		"to prevent that, remove the row, or enter the account's ID in a customerID column")
-	warn(&matches.offered, "these new rows have the name and address of an account, but get separate customer IDs: %s; "+
-		"--accounts use books them for the accounts instead")
-	if matches.isUnsupported {
-		p.warn("the front end is too old to search for accounts, so a guest who has one may get a second seat")
-	}
-}
-
-// AccountCounts returns nil unless an account is used or offered.
-func (p *Plan) AccountCounts() *AccountCounts {
-	matches := p.options.matches
-	if matches == nil {
-		return nil
-	}
-	counts := AccountCounts{Used: len(p.options.AccountOf), Offered: matches.offered.count + matches.doubled.count}
-	if counts == (AccountCounts{}) {
-		return nil
-	}
-	return &counts
 }
 
 // UsedAccounts returns the IDs that are replaced by accounts, in order, each with its account.

@@ -179,3 +179,124 @@ func TestOlderFrontEndRejectsOnlyTheOption(t *testing.T) {
 		t.Errorf("with the option, got %v, want upgrade_required", err)
 	}
 }
+
+const byNameAndAddress = "contacts column=Email=person column=Name=person "
+
+func TestCorrectionsComeBeforeAccounts(t *testing.T) {
+	const corrected = "Name,Email\nZoë Côté,zoe@x.org\n"
+
+	for _, mistyped := range []string{"Zoe Cotte,zoe@x.org", "Zoë Côté,zoe@y.org"} {
+		for flags, want := range map[string]string{"similar=update contact-changes=apply": "derived", "similar=add": "derived TORC:a"} {
+			t.Run(mistyped+"/"+flags, func(t *testing.T) {
+				m := newChessClub(t)
+				m.register("TORC:a")
+				m.importFor("Name,Email\n"+mistyped, byNameAndAddress)
+
+				for _, option := range []string{"", "accounts=use"} {
+					if plan := m.withContacts(corrected, byNameAndAddress+option); !plan.Blocked() || plan.AccountCounts() != nil {
+						t.Errorf("with %q, got the counts %+v, want none, and a question about the correction", option, plan.AccountCounts())
+					}
+				}
+				for _, flags := range []string{flags, ""} {
+					m.importFor(corrected, byNameAndAddress+"accounts=use "+flags)
+					if got := m.guestIDs(); got != want {
+						t.Errorf("with %q, got the guests %q, want %q", flags, got, want)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestRelativeDoesNotCostAGuestHerAccount(t *testing.T) {
+	const leo, zoe, use = "Léo Côté,zoe@x.org\n", "Zoë Côté,zoe@x.org\n", byNameAndAddress + "accounts=use "
+
+	for name, lists := range map[string][]string{
+		"he leaves the list":    {leo + zoe, zoe},
+		"his row was corrected": {"Leo Cotte,zoe@x.org\n", leo, leo + zoe},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newChessClub(t)
+			m.register("TORC:a")
+			for i, list := range lists {
+				flags := use
+				if i < len(lists)-1 { // the last import must need no confirmation
+					flags += "similar=update contact-changes=apply"
+				}
+				m.importFor("Name,Email\n"+list, flags)
+				for customer, stored := range m.contacts { // Léo is found as a correction, and not as an account
+					stored.SignIn = !sheet.IsGenerated(customer)
+					m.contacts[customer] = stored
+				}
+			}
+			if got, want := m.guestIDs(), "derived TORC:a"; got != want {
+				t.Errorf("got the guests %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestNewRowWithTheAddressOfABookedAccount(t *testing.T) {
+	const leo, zoe = "Léo Côté,zoe@x.org\n", "Zoë Côté,zoe@x.org\n"
+
+	for _, test := range []struct {
+		name, account, rows, want string
+		wantWarning               bool
+	}{
+		{name: "an edited name", account: "TORC:a+", rows: "Zoë Côté-Roy,zoe@x.org\n", want: "TORC:a derived", wantWarning: true},
+		{name: "no name", account: "TORC:a+", rows: ",zoe@x.org\n", want: "TORC:a derived", wantWarning: true},
+		{name: "she has a row too", account: "TORC:a+", rows: leo + zoe, want: "TORC:a derived"},
+		{name: "she has no seat", account: "TORC:a", rows: leo, want: "derived"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			m := newChessClub(t)
+			m.register(test.account)
+			for _, wantWarning := range []bool{test.wantWarning, false} { // the second time, the row is not new
+				notes := strings.Join(m.importFor("Name,Email\n"+test.rows, byNameAndAddress+"accounts=use").Notes(), "\n")
+				if strings.Contains(notes, "row 2") != wantWarning || strings.Contains(strings.ToLower(notes), "zo") {
+					t.Errorf("got the notes %q; want a warning for row 2: %t, and no name or address", notes, wantWarning)
+				}
+				if got := m.guestIDs(); got != test.want {
+					t.Errorf("got the guests %q, want %q", got, test.want)
+				}
+			}
+		})
+	}
+}
+
+func TestCancelledRowOfABookedAccount(t *testing.T) {
+	const zoe, bob = "Zoë Côté,zoe@x.org,cancelled", "Bob,b@x.org,attending"
+
+	for _, test := range []struct {
+		name, account, rows string
+		wantWarning         bool
+	}{
+		{name: "she keeps her seat", account: "TORC:a+", rows: zoe + "\n" + bob, wantWarning: true},
+		{name: "the only row", account: "TORC:a+", rows: zoe, wantWarning: true},
+		{name: "she has no seat", account: "TORC:a", rows: zoe},
+		{name: "a relative cancels", account: "TORC:a+", rows: "Léo Côté,zoe@x.org,cancelled"},
+		{name: "she is coming after all", account: "TORC:a+", rows: zoe + "\nZoë Côté,zoe@x.org,attending"},
+	} {
+		for _, flags := range []string{"", "contacts accounts=use"} {
+			t.Run(test.name+"/"+flags, func(t *testing.T) {
+				m := newChessClub(t)
+				m.register(test.account)
+				plan := m.importFor("Name,Email,Status\n"+test.rows, flags+" column=Email=person column=Name=person")
+				notes := strings.Join(plan.Notes(), "\n")
+				if strings.Contains(notes, "TORC:a") != test.wantWarning || strings.Contains(strings.ToLower(notes), "zo") {
+					t.Errorf("got the notes %q; want the account's ID: %t, and no name or address", notes, test.wantWarning)
+				}
+			})
+		}
+	}
+
+	t.Run("no event ID", func(t *testing.T) {
+		m := newChessClub(t)
+		m.register("TORC:a+")
+		const event = "2031-03-04,18:00,Chess club,"
+		plan := m.plan("Date,Time,Title,Name,Email,Status\n"+event+zoe+"\n"+event+bob, "column=Email=person", "type=seminar")
+		if notes := strings.Join(plan.Notes(), "\n"); !strings.Contains(notes, "TORC:a") {
+			t.Errorf("got the notes %q and the problems %q, want the account's ID", notes, plan.Problems.Lines(nil))
+		}
+	})
+}

@@ -43,9 +43,8 @@ func (p *Plan) readAbsentGuests(ctx context.Context, cluster Cluster) (err error
 	return err
 }
 
-// findCorrectedGuests returns the existing ID for each generated one that is known to be the same guest. It rejects the
-// rows for which only the user can know that.
-func (p *Plan) findCorrectedGuests() map[dems.UserID]dems.UserID {
+// absentByTrait indexes the contacts that readAbsentGuests has read.
+func (p *Plan) absentByTrait() map[trait][]*dems.Contact {
 	absent := make(map[trait][]*dems.Contact)
 	for event, list := range p.imported.events {
 		for _, customer := range list.absent {
@@ -56,7 +55,13 @@ func (p *Plan) findCorrectedGuests() map[dems.UserID]dems.UserID {
 			}
 		}
 	}
+	return absent
+}
 
+// findCorrectedGuests returns the existing ID for each generated one that is known to be the same guest. It rejects the
+// rows for which only the user can know that.
+func (p *Plan) findCorrectedGuests() map[dems.UserID]dems.UserID {
+	absent := p.absentByTrait()
 	same, rivals := make(map[dems.UserID]dems.UserID), make(map[*dems.Contact]int)
 	recognised := make(map[*dems.Contact]bool)
 	similar := make(map[*listedGuest][]*dems.Contact)
@@ -147,7 +152,7 @@ func (p *Plan) noteAbsentGuests() error {
 			continue
 		}
 
-		p.note("these guests of %s are no longer in the file or no longer coming, but keep their seats: %s", event, p.describeAbsent(list))
+		p.noteKeptSeats(event, list.absent)
 		if list.added.count > 0 {
 			p.note("these rows are new guests of %s: %s; if one has only a corrected name or address, that guest gets a second "+
 				"seat, so cancel the old booking in the guest list, or as in: demsctl cancel %[1]s --customer %[3]s",
@@ -157,11 +162,15 @@ func (p *Plan) noteAbsentGuests() error {
 	return nil
 }
 
-// describeAbsent lists the first absent guests of list. Only a preview has their names, because the notes of a
+func (p *Plan) noteKeptSeats(event dems.EventKey, absent []dems.UserID) {
+	p.note("these guests of %s are no longer in the file or no longer coming, but keep their seats: %s", event, p.describeAbsent(absent))
+}
+
+// describeAbsent lists the first of the absent guests. Only a preview has their names, because the notes of a
 // scheduled import end up in a log.
-func (p *Plan) describeAbsent(list *importedList) string {
+func (p *Plan) describeAbsent(absent []dems.UserID) string {
 	var texts []string
-	for _, customer := range list.absent[:min(len(list.absent), maxListedGuests)] {
+	for _, customer := range absent[:min(len(absent), maxListedGuests)] {
 		text := customer.String()
 		if stored := p.imported.contacts[customer]; p.options.DryRun && stored != nil && stored.Name != "" {
 			text += " " + sheet.Excerpt(stored.Name)
@@ -169,7 +178,7 @@ func (p *Plan) describeAbsent(list *importedList) string {
 		texts = append(texts, text)
 	}
 
-	if len(list.absent) > len(texts) {
+	if len(absent) > len(texts) {
 		return strings.Join(texts, ", ") + " and others"
 	}
 	return strings.Join(texts, ", ")

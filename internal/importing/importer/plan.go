@@ -167,6 +167,8 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 	if options.SameGuests != nil {
+		// A corrected guest is no longer absent, so a relative who resembled that guest may now get an account.
+		options.matches, options.AccountOf = nil, nil
 		return Prepare(ctx, file, options, cluster)
 	}
 

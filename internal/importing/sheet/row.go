@@ -43,8 +43,11 @@ type Row struct {
 	LacksOrder bool
 
 	// Cancelled says that the row is not wanted, or is a hold that has expired. It has no values but the
-	// Command of a booking whose status says no, as far as that can be read.
+	// Command and the next two fields of a booking whose status says no, as far as they can be read.
 	Cancelled bool
+	// CancelledGuest and CancelledDate replace Contact and Details.Date, so that they are never imported.
+	CancelledGuest Contact
+	CancelledDate  dems.Date
 	// Unchosen says that --only leaves the row out. Cancelled is true of it, too.
 	Unchosen bool
 	// Problems has one for each cell that cannot be read. With any, the values are incomplete.
@@ -92,7 +95,10 @@ func (r *Reading) parse(record *record, row *Row) {
 		if p.hasBookings() && (unmet < 0 || p.meanings[unmet].column == colStatus) {
 			p.readBooking()
 		}
-		*row = Row{Place: row.Place, Command: row.Command, LacksOrder: row.LacksOrder, Cancelled: true, Unchosen: unmet >= 0}
+		*row = Row{
+			Place: row.Place, Command: row.Command, LacksOrder: row.LacksOrder, Cancelled: true, Unchosen: unmet >= 0,
+			CancelledGuest: row.Contact, CancelledDate: row.Details.Date,
+		}
 		return
 	}
 
