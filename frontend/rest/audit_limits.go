@@ -3,7 +3,7 @@ package rest
 import (
 	"time"
 
-	"dems/internal/ratelimit"
+	"dems/internal/program/ratelimit"
 )
 
 const (

@@ -27,7 +27,7 @@ import (
 	"dems/frontend/rest/internal/failurecount"
 	"dems/frontend/rest/internal/imports"
 	"dems/internal/program/condition"
-	"dems/internal/ratelimit"
+	"dems/internal/program/ratelimit"
 )
 
 // Every request is checked in the same order, and the first error becomes the response: the route, the method, the

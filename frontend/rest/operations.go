@@ -59,7 +59,11 @@ func (o *operations) operate(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return o.reply(ctx, x, &command, &reply)
+	if err := o.reply(ctx, x, &command, &reply); err != nil {
+		return err
+	}
+	x.attachQRCodes(&reply.Result)
+	return nil
 }
 
 // execute sends command to the cluster, as a write or as a read.

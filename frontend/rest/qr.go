@@ -112,7 +112,9 @@ func (x *exchange) attachQRCodes(result *dems.Result) {
 	for i := range pictures {
 		pictures[i].Rows = qrencode.Ticket(pictures[i].Code)
 	}
-	x.extraFields, _ = json.Marshal(&qrResponse{QRCodes: pictures}) // encoding strings can't fail
+	// Such an order is far too small to have been sent in pieces, so x.output has the whole JSON object.
+	field, _ := json.Marshal(&qrResponse{QRCodes: pictures}) // encoding strings can't fail
+	x.output = append(append(bytes.TrimSuffix(x.output, []byte("}")), ','), field[len("{"):]...)
 }
 
 // parse returns the ticket codes. Its errors never quote a code, because codes are secret.

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -34,9 +33,6 @@ type response struct {
 	output []byte // not sent yet
 	begun  bool   // the header is sent
 	sent   int64  // bytes of the body sent so far
-	// extraFields is a JSON object whose fields send adds to output, unless the request has failed. output must then be
-	// a whole JSON object with at least one field.
-	extraFields []byte
 	// savesMemory makes send use pieces of smallFrameBytes.
 	savesMemory bool
 
@@ -102,7 +98,6 @@ func (r *response) send() error {
 	r.pass.Pause()
 	if !r.begun {
 		r.begun = true
-		r.mergeExtraFields()
 		r.writer.WriteHeader(r.status)
 	}
 	pieceBytes := api.PieceBytes
@@ -116,14 +111,6 @@ func (r *response) send() error {
 	}
 	r.output = r.output[:0]
 	return nil
-}
-
-func (r *response) mergeExtraFields() {
-	if r.extraFields == nil || r.code != dems.OK {
-		return
-	}
-	r.output = slices.Concat(bytes.TrimSuffix(r.output, []byte("}")), []byte(","), r.extraFields[len("{"):])
-	r.header.Set("Content-Length", strconv.Itoa(len(r.output)))
 }
 
 // wrapWriteError wraps err, an error from writing to the client, and marks it as harmless for the alarm. It returns nil

@@ -15,11 +15,7 @@ const maxTags = 32
 // doChange executes command, which is a write. It also handles an If-Match header with several revisions.
 func (o *operations) doChange(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
 	if command.If.Revision == 0 {
-		reply, err := o.cluster.Do(ctx, command)
-		if err == nil {
-			x.attachQRCodes(&reply.Result) // only a new order gets them, and it has no revision to match
-		}
-		return reply, err
+		return o.cluster.Do(ctx, command)
 	}
 
 	value := x.precondition("If-Match")

@@ -9,7 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/contact"
-	"dems/internal/ratelimit"
+	"dems/internal/program/ratelimit"
 )
 
 const (

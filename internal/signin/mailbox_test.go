@@ -12,7 +12,7 @@ import (
 
 	"dems"
 	"dems/internal/contact"
-	"dems/internal/ratelimit"
+	"dems/internal/program/ratelimit"
 )
 
 // registerAndErase creates an account for address, and erases it again.

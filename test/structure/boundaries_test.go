@@ -21,7 +21,7 @@ var internalImports = map[string][]string{
 	"harmless": {},
 	"importing": {
 		".", "internal/advice", "internal/contact", "internal/ending", "internal/feature", "internal/field", "internal/program",
-		"internal/seating", "internal/wait",
+		"internal/seating", "internal/spelling", "internal/wait",
 	},
 	"lineage": {"cluster"},
 	"mail": {
@@ -35,8 +35,8 @@ var internalImports = map[string][]string{
 	"qrpicture": {"."},
 	"seating":   {},
 	"signin": {
-		".", "access", "cluster", "internal/contact", "internal/harmless", "internal/mail", "internal/program/condition", "internal/stored",
-		"internal/wait",
+		".", "access", "cluster", "internal/contact", "internal/harmless", "internal/mail", "internal/program/condition",
+		"internal/program/ratelimit", "internal/stored", "internal/wait",
 	},
 	"spelling": {"."},
 	"stored":   {".", "cluster", "internal/program"},

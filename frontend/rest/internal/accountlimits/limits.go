@@ -5,7 +5,7 @@ import (
 
 	"dems"
 	"dems/frontend/internal/cost"
-	"dems/internal/ratelimit"
+	"dems/internal/program/ratelimit"
 )
 
 // A mailbox can have a hundred accounts, one for each +tag. Limits for each account alone would therefore allow a script a
