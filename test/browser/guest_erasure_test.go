@@ -67,6 +67,9 @@ func TestGuestErasureEndsWaits(t *testing.T) {
 		w.click("Erase my details")
 		w.has(1, otherRecordsAdvice)
 		w.has(4, ".commitments li") // she can't cancel the paid booking
+		if top := evaluate[float64](w, `document.querySelector('[data-key="note erase"] > p').getBoundingClientRect().top`); top < 56 {
+			t.Errorf("the question begins at %.0f px, behind the header or above it", top)
+		}
 		w.auditGuestScreen("15-erase-seats")
 
 		w.runScript(failWaits)

@@ -81,7 +81,10 @@ function matchChildren(have, want) {
     if (same) {
       match(same, node);
     } else if (node.nodeType === Node.ELEMENT_NODE) {
-      (node.matches('[autofocus]') ? node : node.querySelector('[autofocus]'))?.focus();
+      const first = node.matches('[autofocus]') ? node : node.querySelector('[autofocus]');
+      first?.focus();
+      // The browser centres the button, which can push the question of a long note off a phone's screen.
+      first?.closest('.note')?.querySelector('.details')?.previousElementSibling?.scrollIntoView({block: 'nearest'});
     }
   }
   while (next) {

@@ -10,7 +10,7 @@ import {html} from './markup.js';
  * @type {Record<string, string>}
  */
 const reasons = {
-  account_limit: 'You have reached the daily limit for bookings and ticket changes. Try again tomorrow, or ask the ' +
+  account_limit: 'You have reached the daily limit for bookings and ticket changes. Try again later, or ask the ' +
     'organiser. You can still cancel.',
   already_checked_in: 'A ticket in this booking has been checked in, so only a manager can change the booking.',
   already_held: 'A seat is already on hold for this event. Book it or release it.',
