@@ -36,7 +36,7 @@ const (
 // use that up to lock its owner out.
 type limits struct {
 	requests       *ratelimit.Limiter // for a message, by network
-	recipients     *ratelimit.Limiter // messages, by address
+	recipients     *ratelimit.Limiter // messages, by request.recipient
 	shares         *ratelimit.Limiter // messages, by network and by whether the address has an account
 	guesses        *ratelimit.Limiter // wrong codes, by network and address
 	networkGuesses *ratelimit.Limiter // wrong codes, by network
@@ -58,7 +58,7 @@ type mailboxLimits struct {
 	mailboxGuesses  *ratelimit.Limiter // wrong codes, by network and tagsOrOwner
 	tagShares       *ratelimit.Limiter // messages to addresses with a +tag, by mailbox and by whether the address has an account
 	newAccounts     *ratelimit.Limiter // by address
-	newTagAccounts  *ratelimit.Limiter // by mailbox
+	newTagAccounts  *ratelimit.Limiter // those with a +tag, by mailbox
 }
 
 func newLimits(config Config) *limits {
@@ -151,7 +151,7 @@ func (l *limits) takeMessage(r *request) bool {
 	if r.audience() == newGuests && l.isSpentLocked() {
 		return false
 	}
-	personal := ratelimit.Allowances{l.recipients.For(r.Address.Canonical), l.tagShare(r.Address, r.audience())}
+	personal := ratelimit.Allowances{l.recipients.For(r.recipient()), l.tagShare(r.Address, r.audience())}
 	if personal.Take(1) > 0 {
 		return false
 	}
@@ -172,7 +172,7 @@ func (l *limits) refundMessage(r *request) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	l.recipients.Refund(r.Address.Canonical)
+	l.recipients.Refund(r.recipient())
 	if !l.refunds.Take("") { // endless attempts with a refused address would take all of --mail-rate
 		return
 	}
@@ -206,11 +206,14 @@ func (l *limits) isSpentLocked() bool { return l.spent >= l.budget && time.Now()
 func (l *limits) createAccount(address contact.Address, create func() error) error {
 	// Simultaneous attempts for one address create only one account, so they must not count against each other.
 	if wait := l.newAccounts.Wait(address.Canonical); wait > 0 {
-		return errTooManyAccounts(wait)
+		return errTooManyAccounts(wait, "An email address gets %d new accounts a day.", addressAccounts)
 	}
-	ofMailbox := ratelimit.Allowances{l.newTagAccounts.For(address.Mailbox())}
+	var ofMailbox ratelimit.Allowances
+	if address.HasTag() { // a class must not lock its teacher out
+		ofMailbox = append(ofMailbox, l.newTagAccounts.For(address.Mailbox()))
+	}
 	if wait := ofMailbox.Take(1); wait > 0 {
-		return errTooManyAccounts(wait)
+		return errTooManyAccounts(wait, "All +tags of an email address together get %d new accounts a day.", mailboxAccounts)
 	}
 
 	if err := create(); err != nil {
@@ -221,9 +224,9 @@ func (l *limits) createAccount(address contact.Address, create func() error) err
 	return nil
 }
 
-func errTooManyAccounts(wait time.Duration) error {
-	return &ratelimit.Refusal{Wait: wait, Err: dems.Errorf(dems.AccountLimit, "An email address gets %d new accounts a day, and all "+
-		"its +tags together get %d. Try again later, or ask the organiser to book for you.", addressAccounts, mailboxAccounts)}
+func errTooManyAccounts(wait time.Duration, rule string, most int) error {
+	const advice = " Try again later, or ask the organiser to book for you."
+	return &ratelimit.Refusal{Wait: wait, Err: &dems.Error{Code: dems.AccountLimit, Detail: fmt.Sprintf(rule, most) + advice}}
 }
 
 func (l *limits) problems() []cluster.Problem {

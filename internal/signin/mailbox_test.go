@@ -71,6 +71,7 @@ func TestTagsOfAMailboxShareTheirLimits(t *testing.T) {
 		}
 		s.expect("one more account", s.registerAndErase(f, "ann+more@example.org"), dems.AccountLimit)
 		s.register(f, "ann+7@example.org") // it exists
+		s.register(f, "ann@example.org")
 	})
 }
 

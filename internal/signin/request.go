@@ -32,6 +32,10 @@ func (r *request) audience() audience {
 	return newGuests
 }
 
+// recipient returns the name under which the messages to r's address are counted. A revocation changes it, because the
+// earlier messages then no longer work.
+func (r *request) recipient() string { return nameOf(r.Address.Canonical, r.revoked.UnixMilli()) }
+
 // Receipt is the result of a request for a message.
 type Receipt struct {
 	// MayNotArrive is set if so many messages were requested that a limit may have prevented this one.

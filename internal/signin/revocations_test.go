@@ -45,6 +45,8 @@ func TestRevocationEndsOlderCodesAndLinks(t *testing.T) {
 				s.register(f, "bob@example.org")
 				uninformed := s.startFrontEnd()
 				old, ofBob := s.request(f, "ann@example.org", home), s.request(f, "bob@example.org", home)
+				for s.request(f, "ann@example.org", home) != nil { // she reaches her limit of messages
+				}
 
 				time.Sleep(age)
 				f.learn(map[string]time.Time{ann.Customer.String(): time.Now()})
