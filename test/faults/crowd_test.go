@@ -5,11 +5,14 @@ package faults
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -51,12 +54,35 @@ func TestCrowdBesideAScript(t *testing.T) {
 		messages = len(s.mailServer.Messages()) - 2*guests
 	}
 
-	added := harness.BytesIn(t, attacked.DataDir) - harness.BytesIn(t, quiet.DataDir)
+	var added int64
+	without := quiet.diskUse()
+	for name, bytes := range attacked.diskUse() {
+		added += bytes - without[name]
+		if bytes-without[name] > 50_000 {
+			t.Logf("%s is %d KB larger", name, (bytes-without[name])/1000)
+		}
+	}
 	t.Logf("the script sent %d requests, of which %d met a limit; it caused %d messages and %d KB", requests.Load(), refusals.Load(),
 		messages, added/1000)
+	t.Logf("the files' sizes differ by %d KB", (harness.BytesIn(t, attacked.DataDir)-harness.BytesIn(t, quiet.DataDir))/1000)
 	if refusals.Load() == 0 || added > 5_000_000 {
 		t.Error("want some refusals, and less than 5 MB")
 	}
+}
+
+// diskUse returns the bytes that the server's files and logs occupy, by file name. That can be less than their sizes,
+// because raft.db doubles its size whenever it is full, without writing the new part.
+func (s *guestSite) diskUse() map[string]int64 {
+	const blockBytes = 512
+	use := map[string]int64{}
+	harness.MustSucceed(s.T, filepath.WalkDir(s.DataDir, func(path string, entry fs.DirEntry, err error) error {
+		var file syscall.Stat_t
+		if err == nil && !entry.IsDir() && syscall.Stat(path, &file) == nil { // a temporary file may be gone
+			use[entry.Name()] += file.Blocks * blockBytes
+		}
+		return err
+	}))
+	return use
 }
 
 func guestAddress(n int) string { return fmt.Sprint("guest", n, "@example.org") }

@@ -15,11 +15,12 @@ const (
 	accountBookings = 50
 	mailboxBookings = 300
 
-	// accountWrites and mailboxWrites are allowed at once, and one is regained per interval. A write takes about 1 KB on disk.
-	accountWrites        = 300
-	accountWriteInterval = 2 * time.Second
-	mailboxWrites        = 800
-	mailboxWriteInterval = time.Second
+	// accountWrites and mailboxWrites are allowed at once, and then one per writeInterval. A write takes about 1 KB on disk.
+	accountWrites = 300
+	mailboxWrites = 700
+	writeInterval = 5 * time.Second
+	// loggedReads is for a mailbox. One is regained per writeInterval.
+	loggedReads = 300
 
 	// failedRemovals is how many removals beyond the rate of writes the nodes may reject, although a read had found what
 	// they remove. The usual causes are a paid event and a used ticket.
@@ -42,19 +43,16 @@ type limits struct {
 }
 
 func newLimits() limits {
-	likeWrites := func() limit {
-		return limit{ratelimit.New(accountWrites, accountWriteInterval), ratelimit.New(mailboxWrites, mailboxWriteInterval)}
-	}
 	return limits{
-		writes:      likeWrites(),
+		writes:      limit{ratelimit.New(accountWrites, writeInterval), ratelimit.New(mailboxWrites, writeInterval)},
 		removals:    limit{ratelimit.New(failedRemovals, failedRemovalInterval), ratelimit.New(2*failedRemovals, failedRemovalInterval)},
 		bookings:    limit{ratelimit.PerDay(accountBookings), ratelimit.PerDay(mailboxBookings)},
-		loggedReads: likeWrites(),
+		loggedReads: limit{mailboxes: ratelimit.New(loggedReads, writeInterval)},
 		keys:        ratelimit.PerDay(1),
 	}
 }
 
-// limit applies both to each account and to each mailbox.
+// limit applies to each account and to each mailbox. Either may be nil.
 type limit struct{ accounts, mailboxes *ratelimit.Limiter }
 
 func (l limit) of(who caller) ratelimit.Allowances {

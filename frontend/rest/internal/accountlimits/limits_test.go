@@ -119,8 +119,8 @@ func TestAccountsOfOneMailboxShareTheirLimits(t *testing.T) {
 		for tag := range 100 {
 			writes += s.account(200+tag, "script").spendWrites(bookNothing)
 		}
-		if writes != 800 {
-			t.Errorf("the mailbox got %d writes, want 800", writes)
+		if writes != 700 {
+			t.Errorf("the mailbox got %d writes, want 700", writes)
 		}
 		s.account("bob", "bob").spendBookings(1)
 	})
@@ -160,9 +160,9 @@ func TestRateOfWritesCountsEachLineAndLargeOrders(t *testing.T) {
 		if writes := s.nodes.Applied() - applied; dems.CodeOf(last) != dems.RateLimited || writes != 300 {
 			t.Errorf("the batch ended with %v after %d writes, want rate_limited after 300", last, writes)
 		}
-		time.Sleep(2 * time.Second)
+		time.Sleep(5 * time.Second)
 		if writes := ann.spendWrites(bookNothing); writes != 1 {
-			t.Errorf("two seconds later, %d writes are allowed, want 1", writes)
+			t.Errorf("five seconds later, %d writes are allowed, want 1", writes)
 		}
 
 		if orders := s.account("bob", "bob").spendWrites(order("new", 990)); orders != 3 {
@@ -193,7 +193,7 @@ func TestCancellingWorksBeyondTheRate(t *testing.T) {
 			ann.expect(removal, dems.RateLimited) // there is nothing left to remove
 		}
 
-		time.Sleep(5 * 2 * time.Second) // only pays for the five removals
+		time.Sleep(5 * 5 * time.Second) // only pays for the five removals
 		ann.expect(book, dems.RateLimited)
 	})
 }
