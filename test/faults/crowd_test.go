@@ -173,7 +173,7 @@ func (s *guestSite) runScript(ctx context.Context, worker int, requests, refusal
 				refusals.Add(1)
 			}
 		}
-		if round%10 == 9 {
+		if round%10 == 9 && next.token != "" { // without new accounts, erasing would only disarm the script
 			g.send("DELETE", myContact, "")
 			g.useCode("Again")
 		}
