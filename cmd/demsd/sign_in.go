@@ -60,7 +60,7 @@ func (f *frontEndFlags) addAccounts(
 	}
 
 	accounts := signin.New(config)
-	f.serving.Accounts = accounts
+	f.serving.Guests = accounts
 	f.serving.NoPaidHolds = f.accounts.noPaidHolds
 	f.serving.Verify = accounts.Guard(f.serving.Verify)
 	f.serving.VerifyUnattended = accounts.Guard(f.serving.VerifyUnattended)

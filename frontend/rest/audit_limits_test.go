@@ -19,7 +19,7 @@ func auditOfGuests(t *testing.T, requests func(h *Handler)) (trail string) {
 		var log bytes.Buffer
 		h := newRESTTest(new(restFake), withTokens, func(c *Config) {
 			c.Logger = slog.New(slog.NewTextHandler(&log, nil))
-			c.Accounts = fakeAccounts{}
+			c.Guests = fakeAccounts{}
 			c.SharedAddress = true
 			c.Verify = func(token string) (access.Identity, error) {
 				account := tokens["customer-token"]

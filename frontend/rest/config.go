@@ -92,7 +92,9 @@ type Config struct {
 	VerifyUnattended func(token string) (access.Identity, error)
 	// SignIns returns the identity providers at which the console signs people in. Default: none.
 	SignIns func() []access.SignIn
-	// Accounts lets guests sign in by email. It is for demsd, whose Verify also checks their tokens. Default: they can't.
+	// Guests lets guests sign in by email. It is for demsd, whose Verify also checks their tokens. Default: they can't.
+	Guests guestService
+	// Accounts is like Guests, but without the limits on accounts. It is ignored if Guests is set.
 	Accounts accountService
 	// NoPaidHolds keeps guests who have signed in by email from holding seats of paid events, and from joining their
 	// waiting lists. Default false: anybody with a mailbox can then keep those seats from the shop.
@@ -117,7 +119,7 @@ func (c Config) Validate() error {
 	return err
 }
 
-func (c Config) limitsAccounts() bool { return c.Accounts != nil && c.Accounts.LimitsAccounts() }
+func (c Config) limitsAccounts() bool { return c.Guests != nil && c.Guests.LimitsAccounts() }
 
 // withDefaults returns the configuration with every zero field set.
 func (c Config) withDefaults() Config {
@@ -129,6 +131,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.SignIns == nil {
 		c.SignIns = func() []access.SignIn { return nil }
+	}
+	if c.Guests == nil && c.Accounts != nil {
+		c.Guests = plainAccounts{c.Accounts}
 	}
 	if c.Memory == nil {
 		c.Memory = func() int64 { return math.MaxInt64 }

@@ -87,7 +87,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	cities, gate := newKnownCities(c), admission.New(c.LogIndex, room.visitors)
 	names := newKnownCatalogue(c, cities)
 	advice := &adviser{cluster: c, catalogue: names}
-	signIns := &signInRoutes{service: config.Accounts, cluster: c, cities: cities, schedules: c}
+	signIns := &signInRoutes{service: config.Guests, cluster: c, cities: cities, schedules: c}
 	callers := &authenticator{
 		check: config.Verify, checkUnattended: config.VerifyUnattended,
 		signIns: config.SignIns, emailSignIn: signIns.describe, faults: config.EnableFaults, cities: cities,
@@ -109,7 +109,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 
 	unsent := outbox.New(outbox.Config{
 		Cluster: c, Mailer: config.Mailer, FrontEnd: config.FrontEndID, Logger: config.Logger, Metrics: config.Registry,
-		HasSignIn: config.Accounts != nil,
+		HasSignIn: config.Guests != nil,
 	})
 
 	// A shutdown waits for requests for about Deadline. An import may use half of that to finish. After that it is

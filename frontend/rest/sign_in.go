@@ -30,8 +30,8 @@ const (
 		"try again later, or contact the organiser."
 )
 
-// accountService is the part of signin.Service that the routes use.
-type accountService interface {
+// guestService is the part of signin.Service that the routes use. Config exposes it, so its methods must not change.
+type guestService interface {
 	SendsMail() bool
 	PrivacyURL() string
 	LimitsAccounts() bool
@@ -45,7 +45,7 @@ type accountService interface {
 
 // signInRoutes serves signing in by email.
 type signInRoutes struct {
-	service   accountService // Config.Accounts; may be nil
+	service   guestService // Config.Guests; may be nil
 	cluster   standingSource
 	cities    *knownCities
 	schedules peeker

@@ -89,7 +89,7 @@ func TestSignInTakesAFixedTime(t *testing.T) {
 }
 
 func TestSignInNeedsLevel10AndMail(t *testing.T) {
-	atLevel1, withoutMail := NewHandler(new(restFake), Config{Accounts: fakeAccounts{}}), newRESTTest(new(restFake))
+	atLevel1, withoutMail := NewHandler(new(restFake), Config{Guests: fakeAccounts{}}), newRESTTest(new(restFake))
 	withoutMail.signIns.service = nil
 	for _, name := range []string{"requestSignIn", "createAccountToken"} {
 		expectStatus(t, atLevel1, validCalls[name], 409)
