@@ -217,7 +217,7 @@ func (g *newGuest) dropBookedRows(present map[booking]bool) {
 // markCorrections marks the guests who resemble an absent imported guest. A row that is for an account has no contact,
 // so findCorrectedGuests would miss it, and the guest would have both the old seat and a new one.
 func (p *Plan) markCorrections(ctx context.Context, cluster Cluster, guests []*newGuest) error {
-	if len(guests) == 0 || !p.storesContacts() || p.options.Similar == Add {
+	if len(guests) == 0 || !p.storesContacts() {
 		return nil
 	}
 	if err := p.readAbsentGuests(ctx, cluster); err != nil {
@@ -231,7 +231,9 @@ func (p *Plan) markCorrections(ctx context.Context, cluster Cluster, guests []*n
 	}
 	absent := p.absentByTrait()
 	for _, g := range guests {
-		g.mayBeCorrection = len(p.similarGuests(&g.listedGuest, absent)) > 0
+		if found := p.similarGuests(&g.listedGuest, absent); len(found) > 0 {
+			g.mayBeCorrection = p.options.Similar != Add || g.isIdenticalTo(found[0])
+		}
 	}
 	return nil
 }

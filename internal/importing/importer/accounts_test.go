@@ -197,7 +197,7 @@ func TestCorrectionsComeBeforeAccounts(t *testing.T) {
 						t.Errorf("with %q, got the counts %+v, want none, and a question about the correction", option, plan.AccountCounts())
 					}
 				}
-				for _, flags := range []string{flags, ""} {
+				for _, flags := range []string{flags, "", "similar=add"} {
 					m.importFor(corrected, byNameAndAddress+"accounts=use "+flags)
 					if got := m.guestIDs(); got != want {
 						t.Errorf("with %q, got the guests %q, want %q", flags, got, want)

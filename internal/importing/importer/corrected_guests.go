@@ -71,10 +71,8 @@ func (p *Plan) findCorrectedGuests() map[dems.UserID]dems.UserID {
 			continue
 		}
 
-		// This is how a corrected file is recognised the next time, when the contact has been corrected too.
-		isIdentical := g.Address.Typed != "" && g.Address.Canonical == canonicalAddress(found[0]) && fold(g.Name) == fold(found[0].Name)
 		rivals[found[0]]++
-		if isIdentical && !recognised[found[0]] { // a relative in an earlier row must not cost the guest their ID
+		if g.isIdenticalTo(found[0]) && !recognised[found[0]] { // a relative in an earlier row must not cost the guest their ID
 			recognised[found[0]] = true
 			same[g.customer] = found[0].Customer
 		} else if p.options.Similar != Add {
@@ -92,6 +90,12 @@ func (p *Plan) findCorrectedGuests() map[dems.UserID]dems.UserID {
 		}
 	}
 	return same
+}
+
+// isIdenticalTo reports whether g has the name and the address of stored. This is how a corrected file is recognised the
+// next time, when the contact has been corrected too.
+func (g *listedGuest) isIdenticalTo(stored *dems.Contact) bool {
+	return g.Address.Typed != "" && g.Address.Canonical == canonicalAddress(stored) && fold(g.Name) == fold(stored.Name)
 }
 
 // similarGuests returns the absent guests who have the most in common with g, if g would get a new booking.
