@@ -24,16 +24,14 @@ func CanBook(op dems.Op) bool {
 // cause one by disconnecting.
 func (c *Cluster) book(ctx context.Context, who caller, command *dems.Command, execute execution) error {
 	allowed := c.limits.bookings.of(who)
-	key := who.account + " " + command.Key
 	// Even at the limit, a guest who has missed a response must learn that she has a ticket.
-	isRetry := command.Key != "" && !c.limits.keys.Allows(key)
+	isRetry := c.limits.bookingKeys.has(who, command)
 
 	var pause time.Duration
 	if !isRetry {
 		pause = allowed.Take(1)
 	}
 	isCounted := !isRetry && pause == 0
-	isKeyNew := isCounted && command.Key != "" && c.limits.keys.Take(key)
 
 	// An order can also be repeated without a key, or lose seats. Only a read shows that, so the usual new order, which
 	// has a key and is within the limit, is spared it.
@@ -50,20 +48,14 @@ func (c *Cluster) book(ctx context.Context, who caller, command *dems.Command, e
 	result, err := execute(ctx)
 	isDone := err == nil && hasTakenEffect(result)
 	mayHaveBooked := isUnknown(err) || isDone && !hasOnlyTicketsOf(result.Order, before)
-	switch {
-	case isCounted && !mayHaveBooked:
+	switch mustCount := mayHaveBooked && c.limits.bookingKeys.add(who, command); {
+	case isCounted && !mustCount:
 		allowed.Refund(1)
-	case isRetry && !isDone: // the first attempt was counted, so the retries during an outage cost nothing
-	case !isCounted && mayHaveBooked:
+	case !isCounted && mustCount:
 		allowed.Charge(1)
 	}
 	if isDone && !mayHaveBooked && seatsOf(result.Order) < seatsOf(before) {
 		c.countPartialCancellation(who)
-	}
-
-	// The nodes may not have stored the key of a rejection, so another booking could pass the limit with it.
-	if isRejected := !isUnknown(err) && (err != nil || result.Code != dems.OK); isKeyNew && isRejected {
-		c.limits.keys.Refund(key)
 	}
 	return err
 }

@@ -38,8 +38,9 @@ type limits struct {
 	removals    limit // those beyond writes that are in progress or have failed
 	bookings    limit
 	loggedReads limit
-	// keys has the idempotency keys of the bookings that may have succeeded. A key that it doesn't allow is known.
-	keys *ratelimit.Limiter
+
+	bookingKeys      countedKeys
+	cancellationKeys countedKeys // of single tickets
 }
 
 func newLimits() limits {
@@ -48,7 +49,9 @@ func newLimits() limits {
 		removals:    limit{ratelimit.New(failedRemovals, failedRemovalInterval), ratelimit.New(2*failedRemovals, failedRemovalInterval)},
 		bookings:    limit{ratelimit.PerDay(accountBookings), ratelimit.PerDay(mailboxBookings)},
 		loggedReads: limit{mailboxes: ratelimit.New(loggedReads, writeInterval)},
-		keys:        ratelimit.PerDay(1),
+
+		bookingKeys:      countedKeys{ratelimit.PerDay(1)},
+		cancellationKeys: countedKeys{ratelimit.PerDay(1)},
 	}
 }
 
@@ -57,6 +60,19 @@ type limit struct{ accounts, mailboxes *ratelimit.Limiter }
 
 func (l limit) of(who caller) ratelimit.Allowances {
 	return ratelimit.Allowances{l.accounts.For(who.account), l.mailboxes.For(who.mailbox)}
+}
+
+// countedKeys has the idempotency keys of the writes that may have taken effect, and have been counted for that. The nodes
+// apply a key only once, so one count covers all attempts with it, whichever of them succeeds.
+type countedKeys struct{ unused *ratelimit.Limiter }
+
+func (k countedKeys) has(who caller, command *dems.Command) bool {
+	return command.Key != "" && !k.unused.Allows(who.account+" "+command.Key)
+}
+
+// add adds the key of command, and reports whether command must be counted, because it has a new key or none.
+func (k countedKeys) add(who caller, command *dems.Command) (mustCount bool) {
+	return command.Key == "" || k.unused.Take(who.account+" "+command.Key)
 }
 
 // weightOf returns how many writes command counts as. Even the largest command is allowed after a pause.

@@ -1,7 +1,6 @@
 package accountlimits_test
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"time"
@@ -68,11 +67,7 @@ func TestKeyOfARejectedBookingIsNoWayPastTheLimit(t *testing.T) {
 func TestUnknownOutcomeCountsOnce(t *testing.T) {
 	run(t, accountlimits.Config{}, func(s *site) {
 		ann := s.account("ann", "ann")
-		hasty := ann
-		var disconnect context.CancelFunc
-		hasty.ctx, disconnect = context.WithCancel(ann.ctx)
-		disconnect()
-
+		hasty := ann.disconnected()
 		for range 60 {
 			hasty.expect(withKey(book, "retried"), dems.Indeterminate)
 		}
@@ -82,6 +77,61 @@ func TestUnknownOutcomeCountsOnce(t *testing.T) {
 			hasty.expect(book, dems.Indeterminate)
 		}
 		ann.expect(book, dems.AccountLimit)
+	})
+}
+
+func TestRetryOfALostBookingCountsOnce(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		ann := s.account("ann", "ann")
+		for range 50 {
+			booking := ann.fill(book)
+			s.nodes.losesWrites = true
+			ann.expect(booking, dems.Indeterminate)
+			s.nodes.losesWrites = false
+			if ann.expect(booking, dems.OK).Replayed {
+				t.Fatal("the first attempt was applied")
+			}
+			ann.expect(cancel, dems.OK)
+		}
+		ann.expect(book, dems.AccountLimit)
+	})
+}
+
+// While a request is on its way to the nodes, a booking with the same key overtakes it.
+func TestOverlappingAttemptsCountOnce(t *testing.T) {
+	for _, test := range []struct {
+		slow dems.Command
+		want dems.Code
+	}{{book, dems.OK}, {bookNothing, dems.IdempotencyKeyReused}} {
+		run(t, accountlimits.Config{}, func(s *site) {
+			ann := s.account("ann", "ann")
+			for range 40 {
+				booking := ann.fill(book)
+				s.nodes.beforeWrite = func() {
+					s.nodes.beforeWrite = nil
+					ann.disconnected().expect(booking, dems.Indeterminate)
+				}
+				ann.expect(withKey(test.slow, booking.Key), test.want)
+				ann.expect(cancel, dems.OK)
+			}
+			ann.spendBookings(10)
+			ann.expect(book, dems.AccountLimit)
+		})
+	}
+}
+
+func TestRetriedCancellationCountsOnce(t *testing.T) {
+	run(t, accountlimits.Config{}, func(s *site) {
+		ann := s.account("ann", "teacher")
+		ticket := ann.expect(order("new", 2), dems.OK).Order.Items[0].Tickets[0].Number
+		for range 100 {
+			ann.disconnected().expect(dems.Command{Op: dems.CancelTicket, Party: dems.Party{Ticket: ticket}, Key: "one"}, dems.Indeterminate)
+		}
+
+		for pupil := range 149 {
+			s.account(pupil, "teacher").spendBookings(2)
+		}
+		ann.expect(withKey(book, "one"), dems.AccountLimit)
 	})
 }
 

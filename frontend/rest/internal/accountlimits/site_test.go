@@ -34,12 +34,16 @@ func eventKey(text string) (key dems.EventKey) {
 type nodes struct {
 	*fakecluster.Cluster
 	loggedReads               int
+	losesWrites               bool   // their outcome is unknown, and they are not applied
 	beforeWrite, beforeLookup func() // may be nil
 }
 
 func (n *nodes) Do(ctx context.Context, command dems.Command) (frontend.Reply, error) {
 	if n.beforeWrite != nil {
 		n.beforeWrite()
+	}
+	if n.losesWrites {
+		return frontend.Reply{}, &dems.Error{Code: dems.Indeterminate}
 	}
 	reply, err := n.Cluster.Do(ctx, command)
 	if ctx.Err() != nil {
@@ -129,6 +133,14 @@ func (s *site) as(id dems.UserID, mailbox string) user {
 
 func (s *site) account(name any, mailbox string) user {
 	return s.as(dems.UserID{City: manager.City, Role: dems.Customer, Name: fmt.Sprint(name)}, mailbox)
+}
+
+// disconnected returns u as a caller who waits for no response. Its writes are still applied.
+func (u user) disconnected() user {
+	ctx, disconnect := context.WithCancel(u.ctx)
+	disconnect()
+	u.ctx = ctx
+	return u
 }
 
 // fill completes command as the REST layer would. The key "new" stands for an unused one.

@@ -14,7 +14,8 @@ type execution func(ctx context.Context) (*dems.Result, error)
 func (c *Cluster) write(ctx context.Context, who caller, command *dems.Command, send execution) error {
 	execute := func(ctx context.Context) (*dems.Result, error) {
 		result, err := send(ctx)
-		if command.Op == dems.CancelTicket && (isUnknown(err) || err == nil && hasTakenEffect(result)) {
+		mayHaveTakenEffect := isUnknown(err) || err == nil && hasTakenEffect(result)
+		if command.Op == dems.CancelTicket && mayHaveTakenEffect && c.limits.cancellationKeys.add(who, command) {
 			c.countPartialCancellation(who)
 		}
 		return result, err
