@@ -28,6 +28,9 @@ type Entry struct {
 	Zone     string // the time zone of the event's city, such as America/Toronto
 	Revision uint64 // the event's revision at which it had this Caption
 	Level    uint8  // the feature level of its cluster
+
+	// Description is for guests, who are not shown IDs. Default: an English text with the event's and the customer's IDs.
+	Description string
 }
 
 // Write writes a calendar with the entries of a customer, made at the time now.
@@ -84,7 +87,7 @@ func newEvent(entry *Entry, customer dems.UserID, now time.Time) *ics.VEvent {
 	if !entry.Event.ID.IsOwn() {
 		subject += ", in the " + entry.Event.ID.Slot.String()
 	}
-	event.SetDescription(fmt.Sprintf("%s, booked for %s.", subject, customer))
+	event.SetDescription(cmp.Or(entry.Description, fmt.Sprintf("%s, booked for %s.", subject, customer)))
 
 	if entry.Venue != "" {
 		event.SetLocation(entry.Venue)

@@ -68,9 +68,10 @@ var situations = map[string]struct {
 	// Virtual time begins at midnight UTC on 1 January 2000, so the offer expires while it is still 1999 in Toronto.
 	"offer": {given: bobWaits, when: commands{enableOffers, catLeaves}, want: "bob: A seat is on offer: Talk", text: "1999 (Toronto time)"},
 
-	"booking cancelled": {given: annAtGala, when: commands{commandFor(dems.CancelEvent, "ann", "Gala")}, want: "ann: Tickets cancelled: Gala"},
-	"ticket cancelled":  {given: annAtGala, when: commands{onTicket(dems.CancelTicket, 1)}, want: "ann: Ticket cancelled: Gala", pictures: 1},
-	"order cancelled":   {given: commands{order("ann", 2, "Gala")}, when: commands{cancelOrder("ann")}, want: "ann: Tickets cancelled: Gala"},
+	"booking cancelled": {given: annAtGala, when: commands{commandFor(dems.CancelEvent, "ann", "Gala")}, want: "ann: Tickets cancelled: Gala",
+		text: "/#events/" + event("Gala").String()},
+	"ticket cancelled": {given: annAtGala, when: commands{onTicket(dems.CancelTicket, 1)}, want: "ann: Ticket cancelled: Gala", pictures: 1},
+	"order cancelled":  {given: commands{order("ann", 2, "Gala")}, when: commands{cancelOrder("ann")}, want: "ann: Tickets cancelled: Gala"},
 	"order reduced": {given: commands{order("ann", 2, "Gala")}, when: commands{order("ann", 1, "Gala")},
 		want: "ann: Ticket cancelled: Gala", pictures: 1},
 	"removed": {given: commands{book("ann", "Gala", 1), order("ann", 1, "Gala")}, when: commands{remove("Gala")},
@@ -111,7 +112,7 @@ var situations = map[string]struct {
 
 	"cancelled before it was sent": {when: commands{book("ann", "Gala", 1), commandFor(dems.CancelEvent, "ann", "Gala")}, want: "ann: Ticket cancelled: Gala"},
 	"cancelled before a removal": {given: annAtGala, when: commands{commandFor(dems.CancelEvent, "ann", "Gala"), remove("Gala")},
-		want: "ann: Tickets cancelled: Gala"},
+		want: "ann: Tickets cancelled: Gala", text: "/#events\n"}, // it has no page any more
 	"partly cancelled before a removal": {given: annAtGala, when: commands{onTicket(dems.CancelTicket, 1), remove("Gala")},
 		want: "ann: Ticket cancelled: Gala; ann: Event cancelled: Gala"},
 	"two events with one ID removed": {given: annAtGala,

@@ -145,6 +145,7 @@ func (o *Outbox) unfinishedParts(ctx context.Context, n notice) (parts []standin
 		if isAnother || s.isGone {
 			s.isGone = s.isGone || n.kind == removed
 			s.Event, err = o.describe(ctx, dems.EventView{Key: p.event, Details: new(p.caption.Details())})
+			s.Event.IsGone = true
 		}
 		if err != nil {
 			return nil, err

@@ -9,9 +9,8 @@ import (
 	"dems"
 	"dems/internal/mail/news"
 	"dems/internal/program/zone"
+	"dems/internal/spelling"
 )
-
-const dayLayout = "Monday 2 January 2006"
 
 // Event is what messages say about an event.
 type Event struct {
@@ -22,6 +21,7 @@ type Event struct {
 	Zone     string // the time zone of its city, if that has one
 	Paid     bool   // guests cannot cancel their own tickets
 	Revision uint64 // tells a calendar which of two files is newer
+	IsGone   bool   // it has been removed, so its link leads nowhere, or to another event
 }
 
 // EventOf returns the Event for view.
@@ -43,96 +43,135 @@ func EventOf(catalogue *dems.Catalogue, view dems.EventView) Event {
 	return event
 }
 
-var builtInLabels = map[string]string{"conference": "Conference", "seminar": "Seminar", "tradeshow": "Trade show"}
+var builtInTypeKeys = map[string]string{"conference": "type.conference", "seminar": "type.seminar", "tradeshow": "type.tradeshow"}
 
-func (e Event) title() string {
-	return cmp.Or(oneLine(e.Title), oneLine(e.Kind), builtInLabels[e.Key.TypeString()], e.Key.TypeString())
+func (e Event) title() wording {
+	ownTitle := cmp.Or(oneLine(e.Title), oneLine(e.Kind))
+	if key, isBuiltIn := builtInTypeKeys[e.Key.TypeString()]; isBuiltIn && ownTitle == "" {
+		return entry(key)
+	}
+	return verbatim(cmp.Or(ownTitle, e.Key.TypeString()))
 }
 
-func (e Event) firstDay() dems.Date { return cmp.Or(e.Key.ID.Date, e.Date) }
+// schedule is what a message says about an event's days and times. Equal schedules read the same in every language.
+type schedule struct {
+	firstDay, lastDay dems.Date
+	start, end        dems.TimeOfDay // zero if they are not shown
+}
 
-func (e Event) lastDay() dems.Date { return cmp.Or(e.EndDate, e.firstDay()) }
+func (e Event) schedule() schedule {
+	firstDay := cmp.Or(e.Key.ID.Date, e.Date)
+	s := schedule{firstDay: firstDay, lastDay: cmp.Or(e.EndDate, firstDay), start: e.StartTime, end: e.EndTime}
+	if s.lastDay == s.firstDay && s.end == s.start {
+		s.end = 0
+	}
+	return s
+}
 
-// summary identifies the event in a subject.
-func (e Event) summary() string { return join(", ", e.title(), formatDay(e.firstDay(), "2 Jan 2006")) }
+// slot returns the part of the day in the event's short ID, or nil if it has a start time or a custom ID.
+func (e Event) slot() wording {
+	key, hasSlot := slotKeys[e.Key.ID.Slot]
+	if !hasSlot || e.StartTime != 0 || e.Key.ID.IsOwn() {
+		return nil
+	}
+	return entry(key)
+}
 
 // when returns the event's days and times, as the clock at the venue shows them.
-func (e Event) when() string {
-	day := formatDay(e.firstDay(), dayLayout)
-	start, end := e.StartTime.String(), e.EndTime.String()
-	if start == "" && !e.Key.ID.IsOwn() {
-		start = e.Key.ID.Slot.String()
+func (e Event) when() wording { return dateAndTime(e.daysAndTimes()) }
+
+// daysAndTimes returns the two parts of when. If the event lasts several days, days includes the times, and times is nil.
+func (e Event) daysAndTimes() (days, times wording) {
+	s := e.schedule()
+	start := at(s.start)
+	if slot := e.slot(); slot != nil {
+		start = entry("mail.time.slot", "slot", slot)
 	}
 
-	switch {
-	case e.lastDay() != e.firstDay():
-		return join(", ", day, start) + " to " + join(", ", formatDay(e.EndDate, dayLayout), end)
-	case end == "" || end == start:
-		return join(", ", day, start)
-	case e.StartTime == 0:
-		return join(", ", day, start, "until "+end)
+	if s.lastDay != s.firstDay {
+		first := dateAndTime(longDate(s.firstDay), start)
+		last := dateAndTime(longDate(s.lastDay), at(s.end))
+		return entry("mail.when.severalDays", "first", first, "last", last), nil
 	}
-	return join(", ", day, start+"–"+end)
+
+	if date := longDate(s.firstDay); date != nil {
+		days = entry("mail.when.oneDay", "date", date)
+	}
+	switch {
+	case s.end == 0:
+		return days, start
+	case s.start == 0:
+		return days, series(start, entry("mail.time.until", "end", clock(s.end)))
+	}
+	return days, entry("mail.time.range", "start", clock(s.start), "end", clock(s.end))
 }
 
 func (e Event) where() string {
-	if strings.HasSuffix(e.Venue, e.City) {
+	if e.venueEndsWithCity() {
 		return oneLine(e.Venue)
 	}
 	return oneLine(join(", ", e.Venue, e.City))
 }
 
-// DiffersFrom reports whether a guest who knows the caption before would go to another place, or at another time.
-func (e Event) DiffersFrom(before dems.Caption) bool {
-	what, _ := e.changesSince(before)
-	return what != ""
+// venueEndsWithCity reports whether the venue's last words are the city's name, whatever their case and accents.
+func (e Event) venueEndsWithCity() bool {
+	if strings.HasSuffix(e.Venue, e.City) { // some scripts have no spaces between words
+		return true
+	}
+	venue := spelling.FoldedWords(e.Venue)
+	city := spelling.FoldedWords(e.City)
+	return len(venue) >= len(city) && slices.Equal(venue[len(venue)-len(city):], city)
 }
 
-// changesSince returns what has changed, such as "date and venue", and what that was in before. Both are empty if
-// nothing has.
-func (e Event) changesSince(before dems.Caption) (what, was string) {
+// changes says which details of an event have changed.
+type changes struct{ date, time, venue bool }
+
+// changeKeys has the texts for each combination of changes, except for none.
+var changeKeys = map[changes]struct{ heading, note string }{
+	{date: true}:                          {"mail.newHeading.date", "mail.newNote.date"},
+	{time: true}:                          {"mail.newHeading.time", "mail.newNote.time"},
+	{venue: true}:                         {"mail.newHeading.venue", "mail.newNote.venue"},
+	{date: true, time: true}:              {"mail.newHeading.dateTime", "mail.newNote.dateTime"},
+	{date: true, venue: true}:             {"mail.newHeading.dateVenue", "mail.newNote.dateVenue"},
+	{time: true, venue: true}:             {"mail.newHeading.timeVenue", "mail.newNote.timeVenue"},
+	{date: true, time: true, venue: true}: {"mail.newHeading.dateTimeVenue", "mail.newNote.dateTimeVenue"},
+}
+
+// DiffersFrom reports whether a guest who knows the caption before would go to another place, or at another time.
+func (e Event) DiffersFrom(before dems.Caption) bool {
+	changed, _ := e.changesSince(before)
+	return changed != changes{}
+}
+
+// changesSince returns what has changed, and what that was in before. was is nil if there is nothing to say about before.
+// The comparison uses no wording, so front ends with different languages agree on who must be told.
+func (e Event) changesSince(before dems.Caption) (changed changes, was wording) {
 	previous := e
 	previous.Caption = before
 
-	var changes []string
-	if previous.when() != e.when() {
+	if old, current := previous.schedule(), e.schedule(); old != current {
+		changed.date = old.firstDay != current.firstDay || old.lastDay != current.lastDay
+		changed.time = previous.StartTime != e.StartTime || previous.EndTime != e.EndTime
 		was = previous.when()
-		if previous.firstDay() != e.firstDay() || previous.lastDay() != e.lastDay() {
-			changes = append(changes, "date")
-		}
-		if previous.StartTime != e.StartTime || previous.EndTime != e.EndTime {
-			changes = append(changes, "time")
-		}
-	}
-	if previous.where() != e.where() && news.IsWorthTelling(dems.ParamVenue, previous.Venue, e.Venue) {
-		was = join(", ", was, previous.where())
-		changes = append(changes, "venue")
 	}
 
-	if len(changes) == 3 {
-		return "date, time and venue", was
+	changed.venue = previous.where() != e.where() && news.IsWorthTelling(dems.ParamVenue, previous.Venue, e.Venue)
+	if changed.venue && previous.where() != "" {
+		was = series(was, verbatim(previous.where()))
 	}
-	return strings.Join(changes, " and "), was
+	return changed, was
 }
 
 // localTime returns moment in the time zone of the event's city, or in UTC if that is unknown.
-func (e Event) localTime(moment time.Time) string {
-	const layout = "15:04 on " + dayLayout
+func (e Event) localTime(moment time.Time) wording {
+	key := "mail.deadline.local"
 	location, err := zone.Load(cmp.Or(e.Zone, "UTC"))
 	if err != nil || e.Zone == "" {
-		return moment.UTC().Format(layout) + " (UTC)"
+		key = "mail.deadline.utc"
+		location = time.UTC
 	}
-	return moment.In(location).Format(layout) + " (" + cmp.Or(e.City, e.Zone) + " time)"
-}
 
-func formatDay(day dems.Date, layout string) string {
-	if !day.Valid() {
-		return ""
-	}
-	return time.Date(2000+int(day.Year), time.Month(day.Month), int(day.Day), 0, 0, 0, 0, time.UTC).Format(layout)
-}
-
-// join is like strings.Join, but skips empty parts.
-func join(separator string, parts ...string) string {
-	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), separator)
+	moment = moment.In(location)
+	timeOfDay := dems.NewTimeOfDay(moment.Hour(), moment.Minute())
+	return entry(key, "time", clock(timeOfDay), "date", longDateOf(moment), "city", cmp.Or(e.City, e.Zone))
 }

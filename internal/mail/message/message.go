@@ -1,24 +1,28 @@
 // Package message renders every email that DEMS sends, as text and as HTML. Messages show titles, dates and names
 // instead of IDs. Guests forward their tickets, so only the sign-in message contains a credential.
 //
+// Everything that a guest reads comes from the catalogues of package language. A message with several languages has each
+// run of paragraphs in one language after the other. Events, tickets and the organiser's own text appear only once.
+//
 // The package reads no clock, sends nothing and starts no goroutine.
 package message
 
 import (
 	"cmp"
-	"fmt"
 	"net/url"
 	"time"
 
 	"dems"
+	"dems/internal/language"
 )
 
 // Site is the website in whose name messages are sent.
 type Site struct {
-	Name       string // optional
-	URL        string // without a final slash
-	PrivacyURL string // optional
-	Address    string // the sender's, which gets the replies; optional
+	Name       string        // optional
+	URL        string        // without a final slash
+	PrivacyURL string        // optional
+	Address    string        // the sender's, which gets the replies; optional
+	Languages  language.List // in the order in which messages have them; default: English
 }
 
 // Title returns the site's name, or else its host.
@@ -39,6 +43,9 @@ type Header struct {
 	Customer  dems.UserID // used only in the calendar file
 	Date      time.Time   // the current time
 	CanSignIn bool        // the recipient can sign in as Customer
+
+	// Language is the one that the recipient has asked for. It is optional, and only a sign-in message has one.
+	Language *language.Catalogue
 }
 
 // Message is a rendered email for one recipient.
@@ -46,9 +53,10 @@ type Message struct {
 	Header
 	Subject, Text, HTML string
 
-	Pictures   []Picture
-	Calendar   []byte // an iCalendar file to attach, or nil
-	SignInCode string // set in a sign-in message, so that demsd dev can print it
+	Pictures     []Picture
+	Calendar     []byte // an iCalendar file to attach, or nil
+	CalendarName string // the name of that file
+	SignInCode   string // set in a sign-in message, so that demsd dev can print it
 }
 
 // Picture is an image that the HTML shows with a cid: URL.
@@ -58,78 +66,91 @@ type Picture struct {
 	PNG       []byte
 }
 
-// SignIn returns the message with a sign-in code and a sign-in link.
+// SignIn returns the message with a sign-in code and a sign-in link. It has only one language: header.Language, or else
+// the site's first.
 func (s Site) SignIn(header Header, code, link string) *Message {
 	header.Name = "" // anybody can request this message for any address, so it carries no text of theirs
+	s.Languages = language.List{cmp.Or(header.Language, s.Languages.OrEnglish()[0])}
 
 	// The code stays out of the subject, which mail servers log and locked phones display.
-	p := s.newPage(header, "Your sign-in code")
-	p.paragraph("Enter this code on the page where you asked for it:")
+	p := s.newPage(header, entry("mail.signIn.heading"))
+	p.paragraph(entry("mail.signIn.enterCode"))
 	p.signInCode(code)
-	p.button("Or sign in on this device", link)
-	p.paragraph("The code and the link work for 30 minutes. Don't share them, because they give access to your tickets.")
-	p.note("If you didn't ask to sign in, you can ignore this message.")
-	return p.finish("Sign in to " + s.Title())
+	p.button(entry("mail.signIn.button"), link)
+	p.paragraph(entry("mail.signIn.validity"))
+	p.note(entry("mail.signIn.notYou"))
+	return p.finish(entry("mail.signIn.subject", "site", s.Title()))
 }
 
-// Test returns the message with which an operator tests the mail settings.
+// Test returns the message with which an operator tests the mail settings. Like everything for staff, it is in English.
 func (s Site) Test(header Header) *Message {
-	p := s.newPage(header, "Email works")
-	p.paragraph("This is a test. Guests will get their sign-in codes and tickets from the same sender.")
-	p.paragraph("If it arrived as spam, check the SPF and DKIM records of the sender's domain.")
-	return p.finish("Test message from " + s.Title())
+	s.Languages = language.List{language.English()}
+
+	p := s.newPage(header, verbatim("Email works"))
+	p.paragraph(verbatim("This is a test. Guests will get their sign-in codes and tickets from the same sender."))
+	p.paragraph(verbatim("If it arrived as spam, check the SPF and DKIM records of the sender's domain."))
+	return p.finish(verbatim("Test message from " + s.Title()))
 }
 
 // Offer returns the message that offers seats from the waiting list until deadline.
 func (s Site) Offer(header Header, event Event, seats int, deadline time.Time) *Message {
-	p := s.newPage(header, "It's your turn on the waiting list")
-	p.paragraph(fmt.Sprintf("We are holding %s for you until %s.", count(max(seats, 1), "seat"), event.localTime(deadline)))
+	seats = max(seats, 1)
+	p := s.newPage(header, entry("mail.offer.heading"))
+	p.paragraph(entry("mail.offer.holding", "count", seats, "deadline", event.localTime(deadline)))
 	p.event(event)
-	if header.CanSignIn && !event.Paid {
-		p.button("Confirm or decline", s.URL+"/#events")
-	} else { // signing in would give her another account, and only staff can confirm a paid seat
-		p.paragraph("To confirm or decline, please contact " + join(" at ", s.Title(), s.Address) + ". You can reply to this message.")
+
+	// Without an account, signing in would give her a new one. And only staff can confirm a paid seat.
+	switch {
+	case header.CanSignIn && !event.Paid:
+		p.button(entry("mail.offer.button"), s.linkTo(event))
+	case s.Address != "":
+		p.paragraph(entry("mail.offer.contactAt", "site", s.Title(), "address", s.Address))
+	default:
+		p.paragraph(entry("mail.offer.contact", "site", s.Title()))
 	}
-	p.note("If you don't confirm in time, the offer expires.")
-	return p.finish(plural(seats, "A seat is", "Seats are") + " on offer: " + event.summary())
+	p.note(entry("mail.offer.expiry"))
+	return p.finish(entry("mail.offer.subject", "count", seats), event)
 }
 
 // Removed returns the message that says that event won't take place.
 func (s Site) Removed(header Header, event Event) *Message {
-	p := s.newPage(header, "This event has been cancelled")
-	p.paragraph("We are sorry that this event won't take place. Tickets for it are no longer valid.")
+	p := s.newPage(header, entry("mail.removed.heading"))
+	p.paragraph(entry("mail.removed.introduction"))
 	p.event(event)
-	p.button("See other events", s.URL+"/#events")
-	return p.finish("Event cancelled: " + event.summary())
+	p.button(entry("mail.button.otherEvents"), s.linkToEvents())
+	return p.finish(entry("mail.removed.subject"), event)
 }
 
 // WaitEnded returns the message that says that the guest is no longer on the waiting list of event, which has been
 // removed and added again.
 func (s Site) WaitEnded(header Header, event Event) *Message {
-	p := s.newPage(header, "The waiting list has been cleared")
-	p.paragraph("The organiser has cleared this event's waiting list, so your earlier request for a seat no longer applies.")
+	p := s.newPage(header, entry("mail.waitEnded.heading"))
+	p.paragraph(entry("mail.waitEnded.introduction"))
 	p.event(event)
-	p.button("See all events", s.URL+"/#events")
-	return p.finish("Waiting list cleared: " + event.summary())
+	p.buttonTo([]Event{event}, entry("mail.button.allEvents"))
+	return p.finish(entry("mail.waitEnded.subject"), event)
 }
 
 // Announcement returns a manager's plain text for the guests of event. subject is optional.
 func (s Site) Announcement(header Header, event Event, subject, text string) *Message {
-	subject = cmp.Or(oneLine(subject), "A message from the organiser")
-	header.Name = oneLine(header.Name)
-
-	p := s.newPage(Header{}, subject) // without a greeting, because managers write their own
-	p.message.Header = header
-	p.paragraph(text)
-	p.event(event)
-	return p.finish(subject + ": " + event.summary())
-}
-
-func plural(n int, one, several string) string {
-	if n > 1 {
-		return several
+	subject = oneLine(subject)
+	heading := entry("mail.announcement.heading")
+	if subject != "" {
+		heading = verbatim(subject)
 	}
-	return one
+
+	p := s.newBlankPage(header, heading) // without a greeting, because managers write their own
+	if subject != "" {
+		p.shared(headingMarkup, subject)
+	} else {
+		p.heading(heading)
+	}
+	p.shared(paragraphMarkup, text)
+	p.event(event)
+	return p.finish(heading, event)
 }
 
-func count(n int, noun string) string { return fmt.Sprint(n, " ", plural(n, noun, noun+"s")) }
+// linkTo returns the address of event's page, which the console also gives to visitors who share it.
+func (s Site) linkTo(event Event) string { return s.linkToEvents() + "/" + event.Key.String() }
+
+func (s Site) linkToEvents() string { return s.URL + "/#events" }

@@ -11,20 +11,28 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/language"
 	"dems/test/qrreader"
 )
 
-var pages = flag.String("pages", "", "save every kind of message as an HTML page in this directory")
+var (
+	pages         = flag.String("pages", "", "save every kind of message as an HTML page in this directory")
+	pageLanguages = flag.String("languages", "", "the languages of those pages, such as fr,en")
+)
 
 var (
 	site        = Site{Name: "Northern Seminars", URL: "https://tickets.test", PrivacyURL: "https://tickets.test/privacy"}
 	customer, _ = dems.ParseUserID("MTLC:account-1f")
-	header      = Header{To: "zoe@example.org", Name: "Zoë Tremblay", Customer: customer, Date: time.Date(2031, 6, 2, 1, 0, 0, 0, time.UTC)}
-	seminar     = eventFor("seminar/MTL:tax-101", dems.Details{
+	header      = Header{
+		To: "zoe@example.org", Name: "Zoë Tremblay", Customer: customer, Date: time.Date(2031, 6, 2, 1, 0, 0, 0, time.UTC), CanSignIn: true,
+	}
+	seminar = eventFor("seminar/MTL:tax-101", dems.Details{
 		Title: "Tax for Freelancers", Venue: "Salle Émile-Nelligan", Date: june(14),
 		StartTime: dems.NewTimeOfDay(9, 30), EndTime: dems.NewTimeOfDay(12, 0),
 	})
 )
+
+const seminarLink = "https://tickets.test/#events/seminar/MTL:tax-101"
 
 func june(day uint8) dems.Date { return dems.Date{Year: 31, Month: 6, Day: day} }
 
@@ -68,6 +76,8 @@ func samples(s Site, h Header, event Event, text string) map[string]sample {
 		"resent":       {s.Tickets(h, Resent, one), h.Name, 1},
 		"offer":        {s.Offer(h, event, 2, h.Date), "21:00 on Sunday 1 June 2031", 0}, // four hours behind UTC
 		"cancelled":    {s.Cancelled(h, []Cancellation{{Event: event, Seats: 2, Remaining: tickets(1)}}), "2 tickets", 1},
+		"rebooked":     {s.Tickets(h, Rebooked, []Booking{{Event: event, Tickets: tickets(1), From: &earlier}}), "7 June", 1},
+		"wait-ended":   {s.WaitEnded(h, event), event.Title, 0},
 		"removed":      {s.Removed(h, event), event.Title, 0},
 		"changed":      {s.Changed(h, one[0], earlier.Caption), "7 June", 1},
 		"announcement": {s.Announcement(h, event, "", text), strings.Fields(text)[0], 0},
@@ -75,15 +85,22 @@ func samples(s Site, h Header, event Event, text string) map[string]sample {
 }
 
 func TestEveryMessageHasItsFactsAndNoIDs(t *testing.T) {
-	for kind, m := range samples(site, header, seminar, "Dear guests,\r\n\r\nPlease use the side door & bring a laptop.\r\nMaria") {
+	const letter = "Dear guests,\r\n\r\nPlease use the side door & bring a laptop.\r\nMaria"
+	for kind, m := range samples(siteIn(t, *pageLanguages), header, seminar, letter) {
+		savePage(t, kind, m.Message)
+	}
+
+	for kind, m := range samples(site, header, seminar, letter) {
 		t.Run(kind, func(t *testing.T) {
 			for _, body := range []string{m.Text, html.UnescapeString(m.HTML)} {
 				if !strings.Contains(body, m.says) || !strings.Contains(body, site.PrivacyURL) {
 					t.Errorf("want %q and the privacy link in:\n%s", m.says, body)
 				}
+				// The link to the event's page needs its ID.
+				shown := m.Subject + strings.ReplaceAll(body, seminarLink, "") + strings.Join(calendarTexts(t, m.Message), "\n")
 				for _, unwanted := range []string{"MTL", "tax-101", "order-9", "%!"} {
-					if strings.Contains(m.Subject+body, unwanted) {
-						t.Errorf("%q is in %s:\n%s", unwanted, m.Subject, body)
+					if strings.Contains(shown, unwanted) {
+						t.Errorf("%q is in:\n%s", unwanted, shown)
 					}
 				}
 			}
@@ -96,7 +113,6 @@ func TestEveryMessageHasItsFactsAndNoIDs(t *testing.T) {
 					t.Errorf("picture %d scans as %q, %v; want %s, also in the text", i, code, err, ticket.Code)
 				}
 			}
-			savePage(t, kind, m.Message)
 		})
 	}
 }
@@ -119,8 +135,9 @@ func TestUsersTextStaysText(t *testing.T) {
 	const text = "<script>%s\x1b\u202e\nATTENDEE:x"
 	event := seminar
 	event.Title, event.Venue, event.City = text, text, text
+	bilingual := Site{Name: text, Languages: siteIn(t, "fr,en").Languages}
 
-	for kind, m := range samples(Site{Name: text}, Header{Name: text}, event, text) {
+	for kind, m := range samples(bilingual, Header{Name: text}, event, text) {
 		if strings.Contains(m.HTML, "<script") || !strings.Contains(m.HTML, "&lt;script&gt;%s") {
 			t.Errorf("%s is not escaped:\n%s", kind, m.HTML)
 		}
@@ -149,28 +166,103 @@ func TestCalendarUpdatesTheConsolesEntry(t *testing.T) {
 }
 
 func TestTitlesAndTimes(t *testing.T) {
+	english := language.English()
 	for want, event := range map[string]Event{
 		"Tax for Freelancers: Saturday 14 June 2031, 09:30–12:00": seminar,
 		"Trade show: Saturday 14 June 2031, evening":              eventFor("tradeshow/TORE140631", dems.Details{}),
 		"Seminar: Saturday 14 June 2031 to Monday 16 June 2031":   eventFor("seminar/TOR:x", dems.Details{Date: june(14), EndDate: june(16)}),
 	} {
-		if got := event.title() + ": " + event.when(); got != want {
+		if got := event.title().in(english) + ": " + event.when().in(english); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestButtonLeadsToTheEventsPage(t *testing.T) {
+	const listLink = "https://tickets.test/#events"
+	booking := Booking{Event: seminar, Tickets: tickets(1)}
+	gone := seminar
+	gone.IsGone = true
+
+	for name, test := range map[string]struct {
+		message *Message
+		want    string
+	}{
+		"tickets":               {site.Tickets(header, Booked, []Booking{booking}), seminarLink},
+		"offer":                 {site.Offer(header, seminar, 1, header.Date), seminarLink},
+		"changed":               {site.Changed(header, booking, dems.Caption{}), seminarLink},
+		"cancelled":             {site.Cancelled(header, []Cancellation{{Event: seminar}}), seminarLink},
+		"wait ended":            {site.WaitEnded(header, seminar), seminarLink},
+		"several events":        {site.Tickets(header, Booked, []Booking{booking, booking}), listLink},
+		"removed":               {site.Removed(header, gone), listLink},
+		"cancelled and removed": {site.Cancelled(header, []Cancellation{{Event: gone}}), listLink},
+	} {
+		if m := test.message; !strings.Contains(m.HTML, `href="`+test.want+`"`) || !strings.Contains(m.Text, test.want+"\n") {
+			t.Errorf("%s: no link to %s in:\n%s", name, test.want, m.Text)
+		}
+	}
+}
+
+func TestVenueDoesNotRepeatItsCity(t *testing.T) {
+	for _, test := range []struct{ venue, city, want string }{
+		{"Centre Phi", "Montreal", "Centre Phi, Montreal"},
+		{"Centre Phi, Montréal", "Montreal", "Centre Phi, Montréal"},
+		{"Centre Phi (MONTREAL)", "Montréal", "Centre Phi (MONTREAL)"},
+		{"Amphithéâtre, trois rivieres", "Trois-Rivières", "Amphithéâtre, trois rivieres"},
+		{"ホテル東京", "東京", "ホテル東京"},
+		{"The Sabbath", "Bath", "The Sabbath, Bath"},
+		{"Montreal Room", "Montreal", "Montreal Room, Montreal"},
+		{"", "Montreal", "Montreal"},
+		{"Centre Phi", "", "Centre Phi"},
+	} {
+		event := Event{Caption: dems.Caption{Venue: test.venue}, City: test.city}
+		if got := event.where(); got != test.want {
+			t.Errorf("%q in %q: got %q, want %q", test.venue, test.city, got, test.want)
+		}
+	}
+}
+
+func TestOnlyWhatGuestsSeeCountsAsAChange(t *testing.T) {
+	nine := dems.NewTimeOfDay(9, 0)
+	event := eventFor("seminar/MTL:x", dems.Details{Date: june(14), StartTime: nine, Venue: "Attic"})
+	for name, test := range map[string]struct {
+		edit func(before *dems.Caption)
+		want changes
+	}{
+		"the title":            {func(c *dems.Caption) { c.Title = "Old" }, changes{}},
+		"an end at the start":  {func(c *dems.Caption) { c.EndTime = nine }, changes{}},
+		"an end on the day":    {func(c *dems.Caption) { c.EndDate = june(14) }, changes{}},
+		"the city after venue": {func(c *dems.Caption) { c.Venue = "Attic, Montreal" }, changes{}},
+		"another last day":     {func(c *dems.Caption) { c.EndDate = june(15) }, changes{date: true}},
+		"no start":             {func(c *dems.Caption) { c.StartTime = 0 }, changes{time: true}},
+		"everything":           {func(c *dems.Caption) { *c = dems.Caption{} }, changes{date: true, time: true, venue: true}},
+	} {
+		before := event.Caption
+		test.edit(&before)
+		if got, _ := event.changesSince(before); got != test.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}
 	}
 }
 
 func TestLargeOrdersStayWithinProvidersLimits(t *testing.T) {
 	const gmailClipsAt = 102_000
-	all := tickets(3 * dems.MaxSeats)
-	m := site.Tickets(header, Resent, []Booking{{Event: seminar, Tickets: all}})
-
-	if len(m.Pictures) != dems.MaxSeats || len(m.Pictures[0].PNG) > 2000 || len(m.HTML) > gmailClipsAt {
-		t.Errorf("%d pictures of %d bytes, and %d bytes of HTML", len(m.Pictures), len(m.Pictures[0].PNG), len(m.HTML))
+	seated := tickets(dems.MaxSeats)
+	for i := range seated {
+		seated[i].Place = "Premier balcon côté jardin/AA/101"
+		seated[i].TicketType = strings.Repeat("é", dems.MaxTicketTypeCharacters)
 	}
-	for i, ticket := range all {
-		if code := ticket.Code.String(); !strings.Contains(m.Text, code) || !strings.Contains(m.HTML, code) {
-			t.Errorf("ticket %d is missing", i)
+
+	for name, all := range map[string][]dems.Ticket{"the largest order": seated, "three such orders": tickets(3 * dems.MaxSeats)} {
+		m := siteIn(t, "fr,en").Tickets(header, Resent, []Booking{{Event: seminar, Tickets: all}})
+		t.Logf("%s: %d bytes of HTML", name, len(m.HTML))
+		if len(m.Pictures) != dems.MaxSeats || len(m.Pictures[0].PNG) > 2000 || len(m.HTML) > gmailClipsAt {
+			t.Errorf("%s: %d pictures of %d bytes, and %d bytes of HTML", name, len(m.Pictures), len(m.Pictures[0].PNG), len(m.HTML))
+		}
+		for i, ticket := range all {
+			if code := ticket.Code.String(); !strings.Contains(m.Text, code) || !strings.Contains(m.HTML, code) {
+				t.Errorf("%s: ticket %d is missing", name, i)
+			}
 		}
 	}
 }

@@ -29,13 +29,13 @@ func (b *encoderBuffers) Get() *png.EncoderBuffer {
 	return buffer
 }
 
-// pictureOf returns code as a QR code. Its white margin is part of the picture, so it also scans in dark mode. number
-// counts the pictures in a message.
-func pictureOf(code dems.TicketCode, number int) Picture {
+// pictureOf returns code as a QR code. Its white margin is part of the picture, so it also scans in dark mode. name is
+// that of its file, without the extension.
+func pictureOf(code dems.TicketCode, name string) Picture {
 	var file bytes.Buffer
 	_ = pictureEncoder.Encode(&file, qrencode.Ticket(code).Image(modulePixels)) // writing to memory cannot fail
 
 	// Mail programs cache pictures by their ID. If two codes shared one, a replaced ticket could show its old code.
 	id := sha256.Sum256(file.Bytes())
-	return Picture{Name: fmt.Sprintf("ticket-%d.png", number), ContentID: fmt.Sprintf("%x@dems", id[:10]), PNG: file.Bytes()}
+	return Picture{Name: name + ".png", ContentID: fmt.Sprintf("%x@dems", id[:10]), PNG: file.Bytes()}
 }

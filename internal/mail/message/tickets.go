@@ -2,7 +2,6 @@ package message
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"dems"
 	"dems/internal/calendar"
 	"dems/internal/feature"
+	"dems/internal/language"
 )
 
 // maxPictures is the most QR codes in one message, which is enough for the largest order. Any additional tickets have
@@ -29,15 +29,14 @@ const (
 	Rebooked               // to another event, because theirs was removed
 )
 
-// wordings has the texts for each Reason. In a heading, %s is "ticket" or "tickets".
-var wordings = [...]struct{ heading, introduction string }{
-	Booked:          {"Your %s", "Your booking is confirmed."},
-	Replaced:        {"Your new %s", "A ticket has been replaced, and its old code no longer works. Please use this message instead."},
-	Moved:           {"Your updated %s", "Your booking has been moved. Please check the new details."},
-	FromWaitingList: {"Your %s from the waiting list", "Your turn on the waiting list has come, and your booking is confirmed."},
-	Resent:          {"A copy of your %s", "Here is your booking again."},
-	Rebooked: {"Your event was cancelled. Your replacement %s",
-		"We are sorry that the event you booked has been cancelled. We have moved your booking to this event instead:"},
+// reasonKeys has the texts for each Reason.
+var reasonKeys = [...]struct{ heading, introduction string }{
+	Booked:          {"mail.booked.heading", "mail.booked.introduction"},
+	Replaced:        {"mail.replaced.heading", "mail.replaced.introduction"},
+	Moved:           {"mail.moved.heading", "mail.moved.introduction"},
+	FromWaitingList: {"mail.fromWaitingList.heading", "mail.fromWaitingList.introduction"},
+	Resent:          {"mail.resent.heading", "mail.resent.introduction"},
+	Rebooked:        {"mail.rebooked.heading", "mail.rebooked.introduction"},
 }
 
 // Booking is a guest's tickets for one event.
@@ -68,24 +67,24 @@ func (s Site) Tickets(header Header, reason Reason, bookings []Booking) *Message
 		total += len(booking.Tickets)
 	}
 
-	heading := fmt.Sprintf(wordings[reason].heading, plural(total, "ticket", "tickets"))
+	heading := entry(reasonKeys[reason].heading, "count", max(total, 1))
 	p := s.newPage(header, heading)
-	p.paragraph(wordings[reason].introduction)
+	p.paragraph(entry(reasonKeys[reason].introduction))
 	for _, booking := range bookings {
 		p.event(booking.Event)
 		if booking.Before != nil {
 			// It doesn't say what they were, because these may be her first tickets.
-			if what, _ := booking.Event.changesSince(*booking.Before); what != "" {
-				p.paragraph("Please note the new " + what + ".")
+			if changed, _ := booking.Event.changesSince(*booking.Before); changed != (changes{}) {
+				p.paragraph(entry(changeKeys[changed].note))
 			}
 		}
 		if from := booking.From; from != nil {
-			p.note("This replaces: " + join(", ", from.title(), from.when(), from.where()))
+			p.note(entry("mail.booking.replaces", "event", series(from.title(), from.when(), verbatim(from.where()))))
 		}
 		p.tickets(booking.Tickets)
 	}
 	p.closeBooking(bookings...)
-	return p.finish(subjectFor(heading, events))
+	return p.finish(heading, events...)
 }
 
 // Cancelled returns the message about cancelled tickets. It repeats the remaining ones, so that the guest knows which
@@ -98,72 +97,61 @@ func (s Site) Cancelled(header Header, cancellations []Cancellation) *Message {
 		total += max(cancellation.Seats, 1)
 	}
 
-	heading := plural(total, "Ticket", "Tickets") + " cancelled"
+	heading := entry("mail.cancelled.heading", "count", total)
 	p := s.newPage(header, heading)
 	for _, cancellation := range cancellations {
-		seats := max(cancellation.Seats, 1)
-		p.paragraph(fmt.Sprintf("%s for this event %s been cancelled, and can no longer be used.",
-			count(seats, "ticket"), plural(seats, "has", "have")))
+		p.paragraph(entry("mail.cancelled.lost", "count", max(cancellation.Seats, 1)))
 		p.event(cancellation.Event)
 		if left := len(cancellation.Remaining); left > 0 {
-			p.paragraph("You still have " + count(left, "valid ticket") + ":")
+			p.paragraph(entry("mail.cancelled.remaining", "count", left))
 			p.tickets(cancellation.Remaining)
 		} else {
-			p.paragraph("You have no tickets left for this event.")
+			p.paragraph(entry("mail.cancelled.noneLeft"))
+			p.endProse() // the next paragraph is about another event
 		}
 	}
-	p.button("See all events", s.URL+"/#events")
-	return p.finish(subjectFor(heading, events))
+	p.buttonTo(events, entry("mail.button.allEvents"))
+	return p.finish(heading, events...)
 }
 
 // Changed returns the message about an event's new time or venue. before is the caption that the guest knows. If the
 // event doesn't differ from it, the message only asks her to check the details. The booking may have no tickets.
 func (s Site) Changed(header Header, booking Booking, before dems.Caption) *Message {
 	event := booking.Event
-	what, was := event.changesSince(before)
+	changed, was := event.changesSince(before)
 
-	heading := "New " + what
-	introduction := "This event has changed. These are the new details:"
-	if what == "" {
-		heading = "Please check the time and venue"
-		introduction = "This event has been edited. These are its current details:"
+	heading := entry("mail.edited.heading")
+	introduction := entry("mail.edited.introduction")
+	if changed != (changes{}) {
+		heading = entry(changeKeys[changed].heading)
+		introduction = entry("mail.changed.introduction")
 	}
 
 	p := s.newPage(header, heading)
 	p.paragraph(introduction)
 	p.event(event)
-	if was != "" {
-		p.note("Previously: " + was)
+	if was != nil {
+		p.note(entry("mail.changed.previously", "details", was))
 	}
-	p.paragraph("Tickets remain valid. To update your calendar, open the attached file.")
+	p.paragraph(entry("mail.changed.stillValid"))
 	p.tickets(booking.Tickets)
 	p.closeBooking(booking)
-	return p.finish(heading + ": " + event.summary())
-}
-
-func subjectFor(heading string, events []Event) string {
-	switch len(events) {
-	case 0:
-		return heading
-	case 1:
-		return heading + ": " + events[0].summary()
-	}
-	return heading + ": " + events[0].title() + " and " + count(len(events)-1, "more event")
+	return p.finish(heading, event)
 }
 
 func (p *page) tickets(tickets []dems.Ticket) {
 	for i, ticket := range tickets {
-		position := "Ticket"
+		label := ticketLabel{position: entry("mail.ticket.only"), ticketType: ticket.TicketType, seat: seatOf(ticket)}
 		if len(tickets) > 1 {
-			position = fmt.Sprintf("Ticket %d of %d", i+1, len(tickets))
+			label.position = entry("mail.ticket.position", "number", i+1, "total", len(tickets))
 		}
-		label := join("\n", join(" · ", position, ticket.TicketType), seatOf(ticket))
 
 		if ticket.Code == (dems.TicketCode{}) || len(p.message.Pictures) == maxPictures {
-			p.paragraph(join("\n", label, ticket.Code.String()))
+			p.ticket(label, ticket.Code.String(), "")
 			continue
 		}
-		picture := pictureOf(ticket.Code, len(p.message.Pictures)+1)
+		name := p.languages[0].Text("mail.file.ticket", "number", len(p.message.Pictures)+1)
+		picture := pictureOf(ticket.Code, name)
 		p.message.Pictures = append(p.message.Pictures, picture)
 		p.ticket(label, ticket.Code.String(), picture.ContentID)
 	}
@@ -172,36 +160,45 @@ func (p *page) tickets(tickets []dems.Ticket) {
 // generatedCategory matches the UUIDs with which some imported seating plans name their categories.
 var generatedCategory = regexp.MustCompile(`^[\da-f]{8}(-?[\da-f]{4}){6}$`)
 
-// seatOf returns where the holder of ticket sits, such as "Stalls, row A, seat 7".
-func seatOf(ticket dems.Ticket) string {
+// seatOf returns where the holder of ticket sits, such as "Stalls, row A, seat 7", or nil.
+func seatOf(ticket dems.Ticket) wording {
 	parts := strings.Split(ticket.Place, "/")
 	switch {
 	case len(parts) == 3 && parts[1] != "":
-		return join(", ", parts[0], "row "+parts[1], "seat "+parts[2])
+		return series(verbatim(parts[0]), entry("mail.ticket.rowAndSeat", "row", parts[1], "seat", parts[2]))
 	case len(parts) == 3:
-		return join(", ", parts[0], "seat "+parts[2])
-	case generatedCategory.MatchString(ticket.Category):
-		return ""
+		return series(verbatim(parts[0]), entry("mail.ticket.seat", "seat", parts[2]))
+	case ticket.Category == "", generatedCategory.MatchString(ticket.Category):
+		return nil
 	}
-	return ticket.Category
+	return verbatim(ticket.Category)
 }
 
 // closeBooking adds what follows the tickets, and attaches the calendar file for the events of bookings.
 func (p *page) closeBooking(bookings ...Booking) {
+	var events []Event
+	for _, booking := range bookings {
+		events = append(events, booking.Event)
+	}
+
 	if len(p.message.Pictures) > 0 {
-		p.paragraph("Show the code at the door, on your phone or on paper. Each code admits one person, so keep it private.")
+		p.paragraph(entry("mail.booking.showCode"))
 	}
 	if p.message.CanSignIn && !slices.ContainsFunc(bookings, Booking.needsStaffToCancel) {
-		p.paragraph("If you can't come, please sign in on the website and cancel, so that someone else can attend.")
+		p.paragraph(entry("mail.booking.pleaseCancel"))
 	}
-	p.button("Open the website", p.site.URL+"/#events")
+	p.buttonTo(events, entry("mail.button.website"))
+	p.attachCalendar(events)
+}
 
+func (p *page) attachCalendar(events []Event) {
 	var entries []calendar.Entry
-	for _, booking := range bookings {
-		event := booking.Event
-		event.Title = event.title()
+	for _, event := range events {
+		caption := event.Caption
+		caption.Title = p.inline(event.title())
 		entries = append(entries, calendar.Entry{
-			Event: event.Key, Caption: event.Caption, Zone: event.Zone, Revision: event.Revision, Level: feature.OneEnd.Level(),
+			Event: event.Key, Caption: caption, Description: p.lines(describeBooking(event, p.message.Name)),
+			Zone: event.Zone, Revision: event.Revision, Level: feature.OneEnd.Level(),
 		})
 	}
 
@@ -209,5 +206,23 @@ func (p *page) closeBooking(bookings ...Booking) {
 	var file bytes.Buffer
 	if calendar.Write(&file, p.message.Customer, entries, p.message.Date) == nil {
 		p.message.Calendar = file.Bytes()
+		p.message.CalendarName = p.languages[0].Text("mail.file.calendar") + ".ics"
+	}
+}
+
+// describeBooking returns the description of a calendar entry for the guest with name, which is optional. An event
+// without a start time fills its day in a calendar, so only the description can say in which part of the day it is.
+func describeBooking(event Event, name string) wording {
+	booked := entry("calendar.booked")
+	if name != "" {
+		booked = entry("calendar.bookedFor", "name", name)
+	}
+
+	var partOfDay wording
+	if slot := event.slot(); slot != nil {
+		partOfDay = entry("calendar.slot", "slot", slot)
+	}
+	return func(catalogue *language.Catalogue) string {
+		return join(" ", booked.in(catalogue), partOfDay.in(catalogue))
 	}
 }

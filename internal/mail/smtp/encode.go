@@ -63,7 +63,7 @@ func encode(from, to netmail.Address, msg *message.Message) []byte {
 	}
 	if msg.Calendar != nil {
 		// Without a method parameter, mail programs offer the file instead of asking for a reply to an invitation.
-		encoded.AttachReadSeeker("event.ics", bytes.NewReader(msg.Calendar), gomail.WithFileContentType("text/calendar; charset=utf-8"))
+		encoded.AttachReadSeeker(msg.CalendarName, bytes.NewReader(msg.Calendar), gomail.WithFileContentType("text/calendar; charset=utf-8"))
 	}
 
 	var content bytes.Buffer
