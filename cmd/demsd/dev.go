@@ -274,7 +274,7 @@ func (d *dev) check() error {
 	if err := d.cityLogs.check(d.initialLevel); err != nil {
 		return err
 	}
-	if err := d.admission.checkOrigins(); err != nil {
+	if err := d.admission.checkAdmission(); err != nil {
 		return err
 	}
 	if d.admission.issuers != "" {

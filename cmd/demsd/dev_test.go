@@ -244,6 +244,7 @@ func TestFrontEndsOfDevAdmitWhomItsFlagsName(t *testing.T) {
 	d := newTestDev(t)
 	d.admission.issuers, d.admission.serving.PublicEvents = "issuers.json", true
 	d.admission.serving.SiteName, d.admission.serving.HowToBuy = "Harbour Hall", "Call us."
+	d.admission.serving.Languages = []string{"fr", "en"}
 	d.admission.accounts = accountFlags{noPaidHolds: true, noLimits: true}
 	d.admission.serving.Origins = []string{"http://localhost:3000/", "https://shop.example.org"}
 	if err := d.check(); err != nil {
@@ -258,7 +259,7 @@ func TestFrontEndsOfDevAdmitWhomItsFlagsName(t *testing.T) {
 	for flag, want := range map[string]string{
 		"issuers": "issuers.json", "public-events": "true", "no-authentication": "false",
 		"site-name": "Harbour Hall", "how-to-buy": "Call us.", "no-paid-holds": "true", "no-account-limits": "true",
-		"cors-origins": "[http://localhost:3000,https://shop.example.org]",
+		"cors-origins": "[http://localhost:3000,https://shop.example.org]", "languages": "[fr,en]",
 	} {
 		if got := command.Flag(flag).Value.String(); got != want {
 			t.Errorf("--%s is %s, want %s", flag, got, want)

@@ -23,6 +23,7 @@ import (
 	"dems/cmd/demsd/internal/directtcp"
 	"dems/frontend"
 	"dems/frontend/rest"
+	"dems/internal/language"
 	"dems/internal/program/input"
 	"dems/internal/program/socket"
 	"dems/internal/signin"
@@ -112,6 +113,9 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 const proxyProtocolHelp = "comma-separated CIDR ranges of load balancers that are trusted to report the client's " +
 	"address in a PROXY protocol header (default: none)"
 
+const languagesHelp = "languages of the guests' pages and emails, such as fr,en; the first is for browsers that ask for none " +
+	"of them (default: en)"
+
 // addAdmissionFlags adds the flags that demsd frontend shares with demsd dev. They control which clients are admitted,
 // whether their requests are logged, and what the console shows to visitors.
 func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {
@@ -126,6 +130,7 @@ func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {
 	set.StringVar(&f.serving.SiteName, "site-name", "", "name of your venue, shown in the web console (default: DEMS)")
 	set.StringVar(&f.serving.HowToBuy, "how-to-buy", "",
 		"tell visitors how to buy tickets for paid events: text, an https:// URL, or both (default: none)")
+	set.StringSliceVar(&f.serving.Languages, "languages", nil, languagesHelp)
 	set.AddFlagSet(f.accounts.flagSet())
 }
 
@@ -149,6 +154,9 @@ func (f *frontEndFlags) admissionArgs() (args []string) {
 	if f.serving.HowToBuy != "" {
 		args = append(args, "--how-to-buy", f.serving.HowToBuy)
 	}
+	for _, code := range f.serving.Languages {
+		args = append(args, "--languages", code)
+	}
 	if f.accounts.noPaidHolds {
 		args = append(args, "--no-paid-holds")
 	}
@@ -158,7 +166,21 @@ func (f *frontEndFlags) admissionArgs() (args []string) {
 	return args
 }
 
-func (f *frontEndFlags) checkOrigins() error {
+// parseLanguages returns the languages in values, which are those of --languages.
+func parseLanguages(values ...string) (language.List, error) {
+	languages, err := language.Parse(values)
+	if err != nil {
+		return nil, fmt.Errorf("--languages: %w", err)
+	}
+	return languages, nil
+}
+
+// checkAdmission validates the flags of addAdmissionFlags.
+func (f *frontEndFlags) checkAdmission() error {
+	if _, err := parseLanguages(f.serving.Languages...); err != nil {
+		return err
+	}
+
 	for i, origin := range f.serving.Origins {
 		f.serving.Origins[i] = strings.TrimSuffix(origin, "/") // a URL copied from a browser's address bar ends with a slash
 	}
@@ -189,7 +211,7 @@ func (f *frontEndFlags) check() error {
 	if f.serving.Deadline <= 0 {
 		return errors.New("--deadline: use a positive duration, for example 10s")
 	}
-	if err := f.checkOrigins(); err != nil {
+	if err := f.checkAdmission(); err != nil {
 		return err
 	}
 	if err := f.checkHTTPS(); err != nil {

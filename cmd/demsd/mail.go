@@ -180,6 +180,9 @@ func (f *frontEndFlags) newMailer(logger *slog.Logger) (*mail.Mailer, error) {
 	if err := cmp.Or(err, f.mail.checkFiles()); err != nil {
 		return nil, err
 	}
+	if settings.mailer.Site.Languages, err = parseLanguages(f.serving.Languages...); err != nil {
+		return nil, err
+	}
 	settings.mailer.Logger = logger
 	if devDirectory != "" {
 		settings.mailer.Transport = newDevTransport(smtp.Directory{Path: devDirectory, From: settings.client.From})

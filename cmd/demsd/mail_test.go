@@ -105,3 +105,17 @@ func TestFlagsForAccountsNeedNoMailServer(t *testing.T) {
 		t.Errorf("got NoPaidHolds %t and the error %v, want true and none", flags.serving.NoPaidHolds, err)
 	}
 }
+
+func TestUnknownLanguageIsRejectedWithTheKnownOnes(t *testing.T) {
+	const wrong = "--languages=fr,tlh"
+	for _, arguments := range [][]string{
+		{"frontend", "--nodes=127.0.0.1:1", "--pki-dir", t.TempDir(), wrong},
+		{"dev", "--data-dir", t.TempDir(), wrong},
+		setupArguments(t, "--dry-run", wrong),
+	} {
+		status, _, stderr := runDemsd(t, arguments...)
+		if status != statusUsage || !strings.Contains(stderr, "--languages") || !strings.Contains(stderr, "fr (Français)") {
+			t.Errorf("%s: status %d, %s", arguments[0], status, stderr)
+		}
+	}
+}

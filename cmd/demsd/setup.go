@@ -59,8 +59,8 @@ The TLS certificate comes from Let's Encrypt if you accept its terms of service.
 certificate instead, pass --tls-cert and --tls-key.
 
 To let guests sign in and get their tickets by email, pass --smtp and --mail-from. The password
-file is copied. On a server that is already set up, the email flags, --no-paid-holds and
---no-account-limits need no --domain, --city or --zone.
+file is copied. On a server that is already set up, the email flags, --languages, --no-paid-holds
+and --no-account-limits need no --domain, --city or --zone.
 
 You can safely run the command again, even after an interruption. It never overwrites data or keys,
 and any setting that you omit keeps its value. To add more servers, use demsd invite and demsd join.`,
@@ -105,6 +105,7 @@ and any setting that you omit keeps its value. To add more servers, use demsd in
 		"how long to wait for the node to start and for the certificate to be issued")
 	flags.addForwarded(set)
 	commandline.Accumulate(set, "proxy-protocol")
+	commandline.Accumulate(set, "languages")
 	return command
 }
 
@@ -112,6 +113,7 @@ func (f *setupFlags) addForwarded(all *pflag.FlagSet) {
 	set, to := pflag.NewFlagSet("", pflag.ContinueOnError), &f.frontEnd
 	set.String("site-name", "", "name of your venue, shown in the web console")
 	set.String("how-to-buy", "", "tell visitors how to buy tickets: text, an https:// URL, or both")
+	set.String("languages", "", languagesHelp)
 	set.StringVar(&to.listen, "listen", ":443", "HOST:PORT for HTTPS")
 	set.StringVar(&to.redirectListen, "redirect-listen", ":80",
 		"HOST:PORT on which HTTP is redirected to HTTPS; pass \"\" to disable the redirect")
@@ -172,7 +174,26 @@ func (f *setupFlags) parse() (err error) {
 	if err != nil {
 		return err
 	}
+	if err := f.normaliseLanguages(); err != nil {
+		return err
+	}
 	return f.parseMail()
+}
+
+// normaliseLanguages checks --languages, and replaces what was typed with the codes. An empty value stays empty, because
+// it removes the setting.
+func (f *setupFlags) normaliseLanguages() error {
+	variable := variableOf("languages")
+	if f.FrontEnd[variable] == "" {
+		return nil
+	}
+
+	languages, err := parseLanguages(f.FrontEnd[variable])
+	if err != nil {
+		return err
+	}
+	f.FrontEnd[variable] = languages.String()
+	return nil
 }
 
 func variableOf(flag string) string {

@@ -15,13 +15,13 @@ import (
 	"dems/internal/stored/keyfile"
 )
 
-// isMailStep reports whether command changes the settings for mail, or for the guests who sign in with it, on a server
-// that is already set up. It then needs no domain, cities or zones.
+// isMailStep reports whether command changes the settings for mail, for the guests who sign in with it, or for their
+// languages, on a server that is already set up. It then needs no domain, cities or zones.
 func isMailStep(command *cobra.Command) bool {
 	flags := new(mailFlags).flagSet()
 	flags.AddFlagSet(new(accountFlags).flagSet())
 
-	hasMailFlag := false
+	hasMailFlag := command.Flags().Changed("languages")
 	flags.VisitAll(func(flag *pflag.Flag) {
 		hasMailFlag = hasMailFlag || command.Flags().Changed(flag.Name)
 	})

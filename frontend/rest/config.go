@@ -14,6 +14,7 @@ import (
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
+	"dems/internal/language"
 	"dems/internal/mail"
 	"dems/internal/network/connlimit"
 )
@@ -80,6 +81,9 @@ type Config struct {
 	SiteName string
 	// HowToBuy tells visitors how to get tickets for paid events: a text, a web address, or both. Default: none.
 	HowToBuy string
+	// Languages has the codes of the languages in which guests are served, such as fr and en. The first is for guests who
+	// ask for none of them. Default: English alone.
+	Languages []string
 	// EnableFaults enables /v1/faults, for drills. Operators can then inject faults into nodes that were also started
 	// with faults enabled. Default false.
 	EnableFaults bool
@@ -113,9 +117,12 @@ type Config struct {
 	Now func() time.Time
 }
 
-// Validate returns an error if an origin is malformed.
+// Validate returns an error if an origin is malformed, or a language is unknown.
 func (c Config) Validate() error {
-	_, err := newOrigins(c.Origins)
+	if _, err := newOrigins(c.Origins); err != nil {
+		return err
+	}
+	_, err := language.Parse(c.Languages)
 	return err
 }
 

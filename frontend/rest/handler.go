@@ -26,6 +26,7 @@ import (
 	"dems/frontend/rest/internal/batch"
 	"dems/frontend/rest/internal/failurecount"
 	"dems/frontend/rest/internal/imports"
+	"dems/internal/language"
 	"dems/internal/program/condition"
 	"dems/internal/program/ratelimit"
 )
@@ -82,12 +83,13 @@ type Handler struct {
 // assemble creates the components and connects them. NewHandler then adds the routes.
 func assemble(c *fullCluster, config Config) *Handler {
 	running, stop := context.WithCancel(context.Background())
-	protection, _ := newOrigins(config.Origins) // the caller has checked config with Validate
+	protection, _ := newOrigins(config.Origins)      // the caller has checked config with Validate
+	languages, _ := language.Parse(config.Languages) // likewise
 	room := newCapacity(config)
 	cities, gate := newKnownCities(c), admission.New(c.LogIndex, room.visitors)
 	names := newKnownCatalogue(c, cities)
 	advice := &adviser{cluster: c, catalogue: names}
-	signIns := &signInRoutes{service: config.Guests, cluster: c, cities: cities, schedules: c}
+	signIns := &signInRoutes{service: config.Guests, cluster: c, cities: cities, schedules: c, languages: languages}
 	callers := &authenticator{
 		check: config.Verify, checkUnattended: config.VerifyUnattended,
 		signIns: config.SignIns, emailSignIn: signIns.describe, faults: config.EnableFaults, cities: cities,

@@ -89,6 +89,9 @@ func headersOf(r *route) (headers []string) {
 	if r.path == "/v1/changes" {
 		headers = append(headers, "Last-Event-ID")
 	}
+	if r.path == signInsPath {
+		headers = append(headers, "Accept-Language")
+	}
 	return headers
 }
 

@@ -61,6 +61,8 @@ func TestOpenAPIParametersAreRead(t *testing.T) {
 			}
 		}
 	})
+	// No value of this header is invalid. TestSignInFollowsAcceptLanguage shows that it is read.
+	delete(all, parameter{"header", "Accept-Language"})
 
 	const wrong = "\x7f"
 	h := newRESTTest(new(restFake))

@@ -79,7 +79,8 @@ func (o *originPolicy) allowOrigin(x *exchange) (answered bool) {
 	}
 	x.header.Set("Access-Control-Allow-Methods", "GET, PUT, POST, DELETE")
 	x.header.Set("Access-Control-Allow-Headers",
-		"Authorization, Content-Type, Dems-User, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, Prefer, X-Request-Id")
+		"Accept-Language, Authorization, Content-Type, Dems-User, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, "+
+			"Prefer, X-Request-Id")
 	x.header.Set("Access-Control-Max-Age", "600")
 	x.status = http.StatusNoContent
 	return true

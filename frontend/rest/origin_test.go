@@ -84,7 +84,7 @@ func TestNamedOrigins(t *testing.T) {
 			"Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", "authorization"}}.request()
 		recorder := &quickWriter{header: http.Header{}}
 		h.ServeHTTP(recorder, request)
-		allowed := strings.Contains(recorder.header.Get("Access-Control-Allow-Headers"), "Authorization")
+		allowed := strings.Contains(recorder.header.Get("Access-Control-Allow-Headers"), "Accept-Language, Authorization")
 		if recorder.status != want || allowed != (want == 204) {
 			t.Errorf("%s asks for permission: %d %v", origin, recorder.status, recorder.header)
 		}

@@ -14,6 +14,7 @@ import (
 	"dems/frontend/rest/internal/api"
 	"dems/internal/contact"
 	"dems/internal/feature"
+	"dems/internal/language"
 	"dems/internal/signin"
 	"dems/internal/wait"
 )
@@ -49,6 +50,7 @@ type signInRoutes struct {
 	cluster   standingSource
 	cities    *knownCities
 	schedules peeker
+	languages language.List
 }
 
 func (s *signInRoutes) routes() []route {
@@ -141,6 +143,7 @@ func (s *signInRoutes) request(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
+	visit.Language = s.languages.Choose(strings.Join(x.request.Header.Values("Accept-Language"), ","))
 	receipt, err := s.service.Request(ctx, visit, x.anonymousFrom, x.pass.Close)
 	if err != nil {
 		return err

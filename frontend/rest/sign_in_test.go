@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"net/http"
 	"net/netip"
 	"strings"
 	"testing"
@@ -106,5 +107,47 @@ func TestEscapedSignInLinkIsNotLogged(t *testing.T) {
 		if logged := x.loggedPath(); strings.Contains(logged, secret[:8]) { // not even its beginning
 			t.Errorf("%s is logged as %s", prefix, logged)
 		}
+	}
+}
+
+// visitRecorder keeps the latest request for a message.
+type visitRecorder struct {
+	fakeAccounts
+	visit signin.Visit
+}
+
+func (r *visitRecorder) Request(_ context.Context, visit signin.Visit, _ netip.Prefix, _ func()) (signin.Receipt, error) {
+	r.visit = visit
+	return signin.Receipt{}, nil
+}
+
+func TestSignInFollowsAcceptLanguage(t *testing.T) {
+	for name, test := range map[string]struct {
+		languages    []string
+		header, want string
+	}{
+		"the guest's choice":     {[]string{"fr", "en"}, "en-CA,fr;q=0.9", "en"},
+		"none that is turned on": {[]string{"fr", "en"}, "de", "fr"},
+		"a malformed header":     {[]string{"fr", "en"}, ";q=;", "fr"},
+		"no languages":           {nil, "fr", "en"},
+	} {
+		h := newRESTTest(new(restFake), func(config *Config) { config.Languages = test.languages })
+		recorder := new(visitRecorder)
+		h.signIns.service = recorder
+
+		headers := []string{"Accept-Language", test.header}
+		response, body := send(t, h, call{method: "POST", target: signInsPath, body: `{"email":"zoe@example.org"}`, headers: headers})
+		if response.StatusCode != http.StatusAccepted {
+			t.Fatalf("%s: got %s, want 202", name, body)
+		}
+		if got := recorder.visit.Language.Code; got != test.want {
+			t.Errorf("%s: the message is in %s, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestConfigRejectsAnUnknownLanguage(t *testing.T) {
+	if err := (Config{Languages: []string{"fr", "tlh"}}).Validate(); err == nil || !strings.Contains(err.Error(), "tlh") {
+		t.Errorf("got %v, want an error about tlh", err)
 	}
 }

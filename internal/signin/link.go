@@ -10,6 +10,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/contact"
+	"dems/internal/language"
 )
 
 // LinkPrefix begins the fragment of a sign-in link. The secret follows it.
@@ -19,6 +20,8 @@ const LinkPrefix = "sign-in="
 type Visit struct {
 	Address contact.Address
 	Event   dems.EventKey // zero if the guest has not chosen one
+	// Language is that of the message. Nil: the site's first. The link doesn't keep it, because a page follows its browser.
+	Language *language.Catalogue
 }
 
 // HasEvent reports whether the guest has chosen an event.

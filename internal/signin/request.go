@@ -114,5 +114,6 @@ func (s *Service) render(r *request) *message.Message {
 	now := time.Now()
 	// A link has its time in whole seconds, which must not be before a revocation in the same second.
 	link := site.URL + "/#" + LinkPrefix + active.seal(id, r.Visit, later(now, subject.revoked.Add(time.Second)))
-	return site.SignIn(message.Header{To: subject.address, Date: now}, active.code(subject, now), link)
+	header := message.Header{To: subject.address, Date: now, Language: r.Language}
+	return site.SignIn(header, active.code(subject, now), link)
 }

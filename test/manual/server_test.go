@@ -29,7 +29,8 @@ func TestCloudMachines(t *testing.T) {
 	runOnServers(t, "test/manual/testdata/clouds.sh")
 }
 
-// TestSettingsForAccounts checks which servers get --no-paid-holds and --sign-in-budget from demsd setup and demsd join.
+// TestSettingsForAccounts checks which servers get --no-paid-holds, --sign-in-budget and --languages from demsd setup and
+// demsd join.
 func TestSettingsForAccounts(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)

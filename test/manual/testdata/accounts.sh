@@ -5,6 +5,8 @@ has() {
 	settings=$(sed -nE 's/^DEMSD_(NO_|SIGN_IN_)/\1/p' "$SCRATCH/$1/etc/dems/frontend.conf" | sort | xargs)
 	test "$settings" = "${*:2}"
 }
+# speaks MACHINE CODES expects this value of --languages.
+speaks() { test "$(sed -n 's/^DEMSD_LANGUAGES=//p' "$SCRATCH/$1/etc/dems/frontend.conf" | xargs)" = "$2"; }
 turn_on_mail() { ssh "root@$1" demsd setup --smtp "$SMTP" --mail-from tickets@example.org; }
 
 # A new server gets its budget together with its mail server, and loses both together.
@@ -16,6 +18,11 @@ has first NO_PAID_HOLDS=true
 ssh root@first demsd setup --no-account-limits
 has first NO_ACCOUNT_LIMITS=true NO_PAID_HOLDS=true
 
+# Languages need no mail server. Later runs of setup keep them, and so does a server that joins.
+speaks first ''
+ssh root@first demsd setup --languages FR-ca,en
+speaks first fr,en
+
 # A server that sends mail without the two defaults stays that way, and so does one that joins it.
 turn_on_mail first
 sed -i -E '/NO_PAID_HOLDS|SIGN_IN_BUDGET/d' "$SCRATCH/first/etc/dems/frontend.conf"
@@ -24,6 +31,10 @@ has first NO_ACCOUNT_LIMITS=true
 ssh root@first demsd invite | ssh root@second demsd join
 turn_on_mail second
 has second NO_ACCOUNT_LIMITS=true
+speaks first fr,en
+speaks second fr,en
+prints 'Also run demsd setup .* --languages' ssh root@second demsd setup --languages ''
+speaks second ''
 
 # The advice for the other servers can be typed as it is.
 prints 'Also run demsd setup .* --no-account-limits=false --no-paid-holds=true' \
