@@ -19,25 +19,31 @@ import (
 	"dems/internal/program/commandline"
 )
 
-// upgradeCaveats returns what an operator has to know about upgrading to level.
-func upgradeCaveats(level cluster.Level) string {
+// upgradeCaveats returns what an operator has to know about the levels that an upgrade crosses. If the current level is
+// unknown, from is 0, and the result covers every level up to to.
+func upgradeCaveats(from, to cluster.Level) string {
 	needed := "a newer version than this demsctl"
-	if first := feature.FirstVersion(level); first != "" {
+	if first := feature.FirstVersion(to); first != "" {
 		needed = "version " + first + " or later"
 	}
 
 	caveats := fmt.Sprintf(`The upgrade cannot be undone.
 Once the cluster is at level %d, every server needs %s.
-Existing REST clients keep working, with these exceptions:
-  - an older demsctl snapshot save cannot verify a level-%[1]d backup, and may fail to save one
-  - older Go clients report new error codes as "internal"`, level, needed)
+Existing REST clients keep working, except that:
+  - an older demsctl snapshot save cannot verify a level-%[1]d backup`, to, needed)
 
-	if feature.Has(level, feature.Catalogue) {
+	// Clients tolerate newer levels since the version that added feature.Catalogue.
+	if !feature.Has(from, feature.Catalogue) {
+		caveats += `
+  - before version 0.3.0, demsctl may fail to save such a backup, and the Go client reports new
+    error codes as "internal"`
+	}
+	if feature.Begins(from, to, feature.Catalogue) {
 		caveats += `
   - before version 0.3.0, the Go client and demsctl omit custom IDs and added event types from lists
     and exports, and their webhook relays stop at the first change that contains such an ID or type`
 	}
-	if feature.Has(level, feature.Seating) {
+	if feature.Begins(from, to, feature.Seating) {
 		caveats += `
   - in version 0.3.0, the Go client and demsctl show no seat numbers, and cannot export a seating
     plan over 64 KiB
@@ -45,28 +51,33 @@ Existing REST clients keep working, with these exceptions:
     numbers in a change feed record may not be consecutive. Read them from the "tickets" field
     instead of calculating them from "ticket"`
 	}
-	if feature.Has(level, feature.StatedCapacity) {
+	if feature.Begins(from, to, feature.StatedCapacity) {
 		caveats += `
   - from level 6, a capacity set before the upgrade is fixed, and no longer changes with the
     categories; use event add --capacity auto to make it automatic again
 Check any seating plans that version 0.5.0 imported from the pretix editor: they may be mirrored.`
 	}
-	if feature.Has(level, feature.ShowEnds) {
+	if feature.Begins(from, to, feature.ShowEnds) {
 		caveats += `
 From level 8, sales can close when an event ends. The upgrade leaves this off, because a wrong time
 zone would stop sales before the show. Check the zones with demsctl registry, and then run
 demsctl settings --close-at-end.`
 	}
-	if feature.Has(level, feature.OfflineDoors) {
+	if feature.Begins(from, to, feature.OfflineDoors) {
 		caveats += `
 From level 9, doors can admit guests without a network. The upgrade leaves this off, because two
 doors that are offline can both admit the same ticket. To accept that, run
 demsctl settings --offline-doors.`
 	}
-	if feature.Has(level, feature.OneEnd) {
+	if feature.Begins(from, to, feature.OneEnd) {
 		caveats += `
 From level 9, an event whose end date is after its date ends at its end time on that day. A run of
 late shows therefore needs its last morning as its end date.`
+	}
+	if feature.Begins(from, to, feature.Contacts) {
+		caveats += `
+From level 10, the counter and the console's import store names and addresses, so backups contain
+them. demsctl adds them to managers' lists; for a script that reads those, set DEMSCTL_NO_NAMES=true.`
 	}
 	return caveats
 }
@@ -82,10 +93,9 @@ Every node and front end must be running, and must support the new level. If one
 message identifies it. If the cluster is already at that level, the command says so, lists any
 servers that still run an older version, and exits with status 0.
 
-Before it raises the level, the command lists the upcoming events whose sales will close earlier at
-the new level. To see that list without changing anything, leave out --yes.
-
-` + upgradeCaveats(cluster.MaxLevel),
+The upgrade cannot be undone, so run the command without --yes first. It then changes nothing, and
+exits with status 2. It shows what you need to know about the levels that the cluster would cross,
+including any upcoming events whose sales would close earlier.`,
 		Example: "  demsctl cluster upgrade --yes\n  demsctl cluster upgrade --yes --to 2",
 	}
 	yes := command.Flags().Bool("yes", false, "confirm that you understand that the upgrade cannot be undone")
@@ -94,12 +104,12 @@ the new level. To see that list without changing anything, leave out --yes.
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		u := &upgrade{program: p, version: commandline.VersionOf(command), target: cmp.Or(cluster.Level(*to), cluster.MaxLevel)}
-		if !*yes {
-			return errors.New("nothing was changed: confirm the upgrade with --yes.\n" + u.preview(command.Context()))
-		}
-
 		if command.Flags().Changed("to") {
 			u.to = new(cluster.Level(*to))
+		}
+
+		if !*yes {
+			return errors.New("nothing was changed: " + u.preview(command.Context()))
 		}
 		return cli.Show(p, u.run, u.write)(command, nil)
 	}
@@ -113,6 +123,7 @@ type upgrade struct {
 	to      *cluster.Level // nil: the highest that the front end knows
 	target  cluster.Level  // to, or else the highest level that this demsctl knows
 
+	from        cluster.Level // the level before the upgrade; 0 if the cluster did not report it
 	isUnchanged bool
 	advice      string // about the servers that run another version; "" if there are none
 }
@@ -122,23 +133,39 @@ const previewPatience = 5 * time.Second
 
 // preview describes what the upgrade would change.
 func (u *upgrade) preview(ctx context.Context) string {
-	caveats := upgradeCaveats(u.target)
-	if !feature.Has(u.target, feature.OneEnd) {
-		return caveats
+	const confirm = "confirm the upgrade with --yes.\n"
+
+	api, status, err := u.readStatus(ctx)
+	if err != nil {
+		return confirm + upgradeCaveats(0, u.target) + "\n\nCould not read the cluster's level and events, so some of " +
+			"this may not apply, and any sales that will close earlier are not listed: " + cli.Printable(err.Error())
 	}
 
+	target := u.target
+	if u.to == nil { // the servers may be newer than this demsctl
+		for _, node := range status.Nodes {
+			target = max(target, node.MaxLevel)
+		}
+	}
+	if status.Level >= target {
+		return fmt.Sprintf("the cluster is already at level %d", status.Level)
+	}
+
+	closings := describeEarlierClosings(ctx, api, status.Level, target)
+	return strings.TrimSpace(confirm + upgradeCaveats(status.Level, target) + "\n\n" + closings)
+}
+
+// readStatus connects to the cluster, and waits at most previewPatience for its status.
+func (u *upgrade) readStatus(ctx context.Context) (*client.Client, *client.ClusterView, error) {
 	api, err := u.program.Connect()
 	if err != nil {
-		return caveats + "\n\n" + closingsUnknown(err)
+		return nil, nil, err
 	}
 
-	patient, cancel := context.WithTimeout(ctx, previewPatience)
+	ctx, cancel := context.WithTimeout(ctx, previewPatience)
 	defer cancel()
-	status, err := api.ClusterStatus(patient)
-	if err != nil {
-		return caveats + "\n\n" + closingsUnknown(err)
-	}
-	return strings.TrimSpace(caveats + "\n\n" + describeEarlierClosings(ctx, api, status.Level, u.target))
+	status, err := api.ClusterStatus(ctx)
+	return api, status, err
 }
 
 // run raises the level. A front end reports success also if the cluster had the level already, so that the request is safe
@@ -161,6 +188,7 @@ func (u *upgrade) run(api *client.Client, ctx context.Context) (upgraded *client
 		return nil, err
 	}
 
+	u.from = before.Level
 	u.isUnchanged = before.Level == upgraded.Level
 	if u.to == nil && (u.isUnchanged || upgraded.Level < cluster.MaxLevel) {
 		u.advice = u.checkVersions(ctx, api)
@@ -183,7 +211,7 @@ func (u *upgrade) write(page io.Writer, upgraded *client.Upgraded) {
 	if u.isUnchanged {
 		fmt.Fprintf(page, "Unchanged: the cluster is already at level %d, so nothing was changed\n", upgraded.Level)
 	} else {
-		fmt.Fprintf(page, "Upgraded: the cluster is at level %d\n\n%s\n", upgraded.Level, upgradeCaveats(upgraded.Level))
+		fmt.Fprintf(page, "Upgraded: the cluster is at level %d\n\n%s\n", upgraded.Level, upgradeCaveats(u.from, upgraded.Level))
 	}
 	fmt.Fprint(page, u.advice)
 }

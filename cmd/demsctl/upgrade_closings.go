@@ -34,17 +34,13 @@ func describeEarlierClosings(ctx context.Context, api *client.Client, from, to c
 	lines, err := c.list(ctx, api)
 	switch {
 	case err != nil:
-		return closingsUnknown(err)
+		return "Could not check whether the sales of any event will close earlier: " + cli.Printable(err.Error())
 	case len(lines) == 0:
 		return "No upcoming event will stop selling earlier after the upgrade."
 	}
 	return fmt.Sprintf("At level %d, the sales of these events close earlier:\n%s"+
 		"If an event really lasts until the next day, move its --end-date there with demsctl event add.",
 		feature.OneEnd.Level(), strings.Join(lines, ""))
-}
-
-func closingsUnknown(cause error) string {
-	return "Could not check whether the sales of any event will close earlier: " + cli.Printable(cause.Error())
 }
 
 // closings compares when sales close before and after an upgrade.

@@ -33,6 +33,52 @@ func TestOldServersAreListed(t *testing.T) {
 	}
 }
 
+func TestUpgradeMentionsOnlyTheLevelsThatItCrosses(t *testing.T) {
+	// Each step starts at the level that the previous one has reached.
+	steps := []struct {
+		to   string
+		want []string
+	}{
+		{to: "2", want: []string{`"internal"`}},
+		{to: "3", want: []string{`"internal"`, "custom IDs"}},
+		{to: "6", want: []string{"seat numbers", "--capacity auto", "mirrored"}},
+		{to: "7"},
+		{to: "8", want: []string{"--close-at-end"}},
+		{to: "9", want: []string{"--offline-doors", "late shows"}},
+		{to: "10", want: []string{"DEMSCTL_NO_NAMES"}},
+	}
+	topics := regexp.MustCompile(
+		`"internal"|custom IDs|seat numbers|--capacity auto|mirrored|--close-at-end|--offline-doors|late shows|DEMSCTL_NO_NAMES`)
+
+	b := newBoxOffice(t)
+	for _, step := range steps {
+		_, preview := b.run(cli.ExitUsage, "cluster upgrade --to "+step.to, "")
+		result, _ := b.run(cli.ExitDone, "cluster upgrade --yes --to "+step.to, "")
+		for _, text := range []string{preview, result} {
+			if got := topics.FindAllString(text, -1); !slices.Equal(got, step.want) || !strings.Contains(text, "cannot be undone") {
+				t.Errorf("to level %s: got the topics %q, want %q and the general warning, in:\n%s", step.to, got, step.want, text)
+			}
+		}
+	}
+
+	for _, line := range []string{"cluster upgrade --to 10", "cluster upgrade --to 3"} {
+		_, got := b.run(cli.ExitUsage, line, "")
+		if !strings.Contains(got, "already at level 10") || strings.Contains(got, "cannot be undone") {
+			t.Errorf("%s: got %q, want only the current level", line, got)
+		}
+	}
+}
+
+func TestUpgradePreviewWithoutAClusterCoversEveryLevel(t *testing.T) {
+	frontEnd := newFrontEnd(t)
+	frontEnd.Close()
+
+	_, got := boxOfficeAt(t, frontEnd.URL).run(cli.ExitUsage, "cluster upgrade --to 8", "")
+	if want := `(?s)custom IDs.*--close-at-end\.\s+Could not read the cluster's level`; !regexp.MustCompile(want).MatchString(got) {
+		t.Errorf("want %s in:\n%s", want, got)
+	}
+}
+
 func TestUpgradeListsSalesThatCloseEarlier(t *testing.T) {
 	b := newBoxOffice(t)
 	for _, line := range []string{
