@@ -197,7 +197,7 @@ func (c *Client) judgeRefusal(endpoint string, question *http.Request, answer *h
 	mediaType, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type"))
 	if answer.StatusCode/100 >= 4 && mediaType == problemType {
 		if failed := judgeProblem(answer, body); failed != nil {
-			return failed
+			return cmp.Or(c.checkEndpointPath(question.Context(), endpoint, failed.err), failed)
 		}
 		if err := checkJSONEnd(body); err != nil {
 			return unreachable(endpoint, err, true)

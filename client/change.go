@@ -122,14 +122,19 @@ func (c *Client) TrimHistory(ctx context.Context, before time.Time) (*Trimmed, e
 }
 
 // explainOlder recognises the error of an older front end that lacks the requested route, and replaces it with one that
-// has code and advises an upgrade. That error is NotFound with the default message, whereas a missing resource has a
-// specific message. Any other err is returned unchanged.
+// has code and advises an upgrade. Any other err is returned unchanged.
 func explainOlder(err error, code dems.Code) error {
 	failed, ok := errors.AsType[*Error](err)
-	if !ok || failed.Code != dems.NotFound || failed.Detail != dems.NotFound.Advice() {
+	if !ok || !isUnknownRoute(failed) {
 		return err
 	}
 	return olderFrontEnd(failed, code)
+}
+
+// isUnknownRoute reports whether failed says that the front end has no route for the path. That error is NotFound with
+// the default message, whereas a missing resource has a specific message.
+func isUnknownRoute(failed *Error) bool {
+	return failed.Code == dems.NotFound && failed.Detail == dems.NotFound.Advice()
 }
 
 // explainOlderParameter returns UpgradeRequired if err says that the front end doesn't know the query parameter name.

@@ -6,11 +6,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
-	"net/url"
-	"strings"
 	"time"
 
 	"dems"
@@ -20,8 +17,9 @@ import (
 // Config is the configuration of a Client.
 type Config struct {
 	// Endpoints lists the URLs of front ends, such as http://127.0.0.1:8080, in the order in which to try them. At
-	// least one is required. If a host name has several IP addresses, the client switches to another one when a server
-	// is unresponsive or not ready. It cannot do that if it uses a proxy or if RoundTripper is set.
+	// least one is required. The client adds /v1 itself, so a URL has a path only if a reverse proxy serves DEMS under
+	// one. If a host name has several IP addresses, the client switches to another one when a server is unresponsive or
+	// not ready. It cannot do that if it uses a proxy or if RoundTripper is set.
 	Endpoints []string
 	// User is the user that the client acts as. It determines the user log's file name, and is sent in the Dems-User
 	// header if authentication is off. It is required for operations such as BookEvent, unless Token is set and UserLog
@@ -170,19 +168,3 @@ func newTransport(config Config) *http.Transport {
 
 // NewKey returns a new idempotency key with 130 random bits.
 func NewKey() string { return rand.Text() }
-
-// normalEndpoint checks the URL of a front end and returns it without blanks around it and without
-// a slash at the end.
-func normalEndpoint(endpoint string) (string, error) {
-	endpoint = strings.TrimSpace(endpoint) // comma-separated lists often have a space after each comma
-	parsed, err := url.Parse(endpoint)
-	if err != nil || parsed.Host == "" || (parsed.Scheme != "http" && parsed.Scheme != "https") {
-		return "", fmt.Errorf("endpoint %q: use an http or https URL with a host, such as http://127.0.0.1:8080",
-			endpoint)
-	}
-	// Paths are appended to the endpoint, so even an empty query or fragment would swallow them.
-	if parsed.User != nil || strings.ContainsAny(endpoint, "?#") {
-		return "", fmt.Errorf("endpoint %q: a front end's URL must not have a user, query or fragment", endpoint)
-	}
-	return strings.TrimRight(endpoint, "/"), nil
-}

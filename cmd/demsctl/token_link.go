@@ -42,6 +42,11 @@ func printLink(p *cli.Program, config *client.Config, token string, draws bool) 
 		fmt.Fprintln(p.Stderr, "demsctl: this link works only on this machine; for other devices, pass the public "+
 			"address with --endpoint")
 	}
+	// This command sends no request, so it cannot tell a mistake from a proxy's prefix.
+	if strings.HasSuffix(console.Path, "/v1/") {
+		fmt.Fprintln(p.Stderr, "demsctl: the endpoint ends in /v1; unless a proxy serves the console there, remove /v1 "+
+			"and create the link again")
+	}
 
 	text := console.String() + "#token=" + token
 	if draws {

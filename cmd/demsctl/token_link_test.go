@@ -53,6 +53,21 @@ func TestLinkSignsIn(t *testing.T) {
 	token("--link --user TORD:gate-1", cli.ExitUsage)
 }
 
+func TestLinkWarnsOfV1(t *testing.T) {
+	dir := t.TempDir()
+	if err := access.CreateKey(dir, dir, "tokens"); err != nil {
+		t.Fatal(err)
+	}
+
+	for endpoint, wantWarning := range map[string]bool{"example.org/v1": true, "example.org/v1/": true, "example.org/dems": false} {
+		b := boxOfficeAt(t, endpoint)
+		b.variables["DEMS_KEY"] = filepath.Join(dir, "tokens.key")
+		if _, stderr := b.run(cli.ExitDone, "token --link", ""); strings.Contains(stderr, "ends in /v1") != wantWarning {
+			t.Errorf("%s: got %q, want a warning: %t", endpoint, stderr, wantWarning)
+		}
+	}
+}
+
 // readTerminal returns the text of a QR code that is drawn in half blocks.
 func readTerminal(t *testing.T, lines []string) string {
 	t.Helper()

@@ -81,6 +81,15 @@ func TestUnreachableCluster(t *testing.T) {
 	s.start("--follow", target).awaitNote("keeps trying")
 }
 
+func TestMistakenEndpoints(t *testing.T) {
+	s, directory := newSite(t), t.TempDir()
+	endpoint, target := s.env["DEMS_ENDPOINTS"], filepath.Join(directory, "sales.db")
+
+	s.start("--endpoint", endpoint+"/v1", target).expect(3, "ends in /v1")
+	s.start("--endpoint", endpoint+"/#events", target).expect(2, "leave out #")
+	expectNoFiles(t, directory)
+}
+
 func TestDatabasesThatAreNoCopy(t *testing.T) {
 	s := newSite(t)
 	everyMode := func(target, cause string) {
