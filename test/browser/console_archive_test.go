@@ -33,6 +33,7 @@ func testPageArchives(t *testing.T, p *consoleProxy) {
 	p.bookOrder("TORC:ann", "1", orderItem(gala, 1, noCategory))
 	w.clickOn(calendarEvent)
 	w.click(removeEventButton)
+	w.clickOn("[name=fate][value=archive]")
 	w.shows("No tickets were checked in for this event.")
 	w.has(1, "[data-do=remove]:disabled")
 	w.click("Download the guest list (CSV)")

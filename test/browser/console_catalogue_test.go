@@ -178,6 +178,7 @@ func testPageManagerWithCustomIDs(t *testing.T, p *consoleProxy) {
 	}
 
 	w.click(removeEventButton)
+	w.moveBookingsTo(clustersChoice)
 	w.shows("3 to Hamlet, Fri 27 May, 19:30")
 	w.has(1, fmt.Sprintf("#target [value=%q]", peterPan))
 	w.fill("#target", peterPan)
@@ -189,14 +190,15 @@ func testPageManagerWithCustomIDs(t *testing.T, p *consoleProxy) {
 	w.has(3, "[data-key=refunds] tbody tr")
 	w.auditLayouts("theatre-moved", ".side")
 
-	// For an event with a short ID, too, the page proposes the next one with the same title. The cluster by itself
-	// would choose Saturday's.
+	// For an event with a short ID, too, the manager can choose the next one with the same title. The cluster by
+	// itself would choose Saturday's.
 	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 2})
 	p.putEvent(fridaySeminar, eventFields{"title": "Pottery"})
 	p.putEvent(saturdaySeminar, eventFields{"title": "Glass", "capacity": 5})
 	p.putEvent("seminar/TORM220533", eventFields{"title": "Pottery", "capacity": 5})
 	w.clickOn(fmt.Sprintf("[value=%q]", fridaySeminar))
 	w.click(removeEventButton)
+	w.moveBookingsTo("seminar/TORM220533")
 	w.shows("2 to Pottery, Sun 22 May, morning")
 
 	w.click("Events")
@@ -239,6 +241,7 @@ func testPageTitlesAtLevel2(t *testing.T, p *consoleProxy) {
 	w := p.open("TORM0001", desktopWidth)
 	w.clickOn(fmt.Sprintf("[value=%q]", fridaySeminar))
 	w.click(removeEventButton)
+	w.click(moveBookings)
 	w.shows("1 to Hamlet, Sat 21 May, morning")
 	w.has(0, "#target")
 	w.click("Remove event (move 1, cancel 0)")

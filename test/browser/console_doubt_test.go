@@ -121,7 +121,7 @@ func testPageKeepsRefunds(_ *testing.T, p *consoleProxy) {
 	w := p.open(clerk, desktopWidth)
 	w.clickOn(concertEntry)
 	w.click(removeEventButton)
-	w.click("Cancel all bookings")
+	w.click(cancelBookings)
 	w.clickOn("[data-do=remove]")
 	p.on("DELETE", afterApplying(dropConnection))
 	w.clickOn("[data-do=confirm]")

@@ -217,6 +217,7 @@ func testPageEventLists(t *testing.T, p *consoleProxy) {
 	w.has(20, ".recent li") // the most recent changes that the page shows
 
 	w.click(removeEventButton)
+	w.click(cancelBookings)
 	w.shows("1 hold and 201 waiting-list spots will be released.")
 	w.clickOn("[data-do=remove]")
 	w.clickOn("[data-do=confirm]")

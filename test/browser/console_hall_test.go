@@ -460,6 +460,7 @@ func testPageReseats(t *testing.T, p *consoleProxy) {
 		"blocked": []string{"Stalls/A/9"}})
 	w.click("Back")
 	w.click(removeEventButton)
+	w.moveBookingsTo(concert + "-2")
 	w.shows("need to be reprinted")
 	w.click("Remove event (move 2, cancel 0)")
 	w.clickOn("[data-do=confirm]")

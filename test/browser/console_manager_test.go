@@ -32,6 +32,7 @@ func testPageRemoval(_ *testing.T, p *consoleProxy) {
 	w.has(0, ".panel .main") // no button is highlighted as the next step
 	w.hasOnScreen("[data-do=removal]")
 	w.click(removeEventButton)
+	w.click(moveBookings)
 	w.shows("loses the seat")
 
 	w.doubleClick("[data-do=remove]")
@@ -68,7 +69,7 @@ func testPageEmptyRemoval(_ *testing.T, p *consoleProxy) {
 	w.has(1, bookedSeatRow)
 }
 
-// testPagePastRemoval checks that the guests of today's event would be moved, but those of yesterday's are cancelled.
+// testPagePastRemoval checks that the choice for today's event doesn't carry over to yesterday's.
 func testPagePastRemoval(_ *testing.T, p *consoleProxy) {
 	p.addEvent("seminar/TORM140533", seatCounts{capacity: 5, booked: 2})
 	p.addEvent("seminar/TORM150533", seatCounts{capacity: 5, booked: 1})
@@ -77,10 +78,13 @@ func testPagePastRemoval(_ *testing.T, p *consoleProxy) {
 
 	w.click("Seminar, Sun 15 May, morning, 1 of 5 booked")
 	w.click(removeEventButton)
+	w.click(moveBookings)
 	w.shows("→ Mon 15 May 2034, morning")
 
 	w.click("Seminar, Sat 14 May, morning, 2 of 5 booked, past")
 	w.click(removeEventButton)
+	w.has(3, "[name=fate]:not(:checked)")
+	w.click(cancelBookings)
 	w.click("Remove event (move 0, cancel 2)")
 	w.click("Remove event with 2 bookings")
 	w.shows("0 bookings moved, 2 cancelled.")
@@ -139,6 +143,7 @@ func testPageManyBookings(t *testing.T, p *consoleProxy) {
 	w := p.open("TORM0001", desktopWidth)
 	w.click("Seminar, Fri 20 May, morning, 450 of 500 booked")
 	w.click(removeEventButton)
+	w.click(cancelBookings)
 	w.shows("loses the seat")
 
 	var shown, want []string
@@ -197,6 +202,7 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 		w.hasOnScreen(".side h2")
 		w.auditView("event")
 		w.click(removeEventButton)
+		w.click(moveBookings)
 		w.click("Remove event (move 250, cancel 0)")
 		w.hasOnScreen("[data-do=confirm]")
 		w.auditView("removal")

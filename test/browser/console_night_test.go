@@ -191,6 +191,7 @@ func (n *night) film(picture image.Image) {
 func (n *night) moveShow(manager, guest *window) {
 	manager.clickOn(calendarEvent + `[value="seminar/TOR:friday"]`)
 	manager.click(removeEventButton)
+	manager.moveBookingsTo(clustersChoice)
 	manager.shows("Tickets for moved bookings stay valid, including printed ones.")
 	manager.shows("→ Hamlet, Sat 13 Jun, 19:30: Stalls, row A, seat 7")
 	manager.click("Remove event (move 2, cancel 0)")

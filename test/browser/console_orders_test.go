@@ -229,6 +229,7 @@ func managerCountsSeats(p *consoleProxy, w *window) {
 
 	// The next Tosca has four seats in the stalls. Alice needs three of them, so Bob's two don't fit.
 	w.click(removeEventButton)
+	w.moveBookingsTo(nextOpera)
 	w.shows("1 (4 seats) to Tosca, Fri 27 May")
 	w.shows("1 hold (4 seats) will be released. Held orders will be released in full, including their seats for other events")
 	w.has(0, "[data-key=people] li:nth-child(-n+4) .loses") // Alice keeps all four seats

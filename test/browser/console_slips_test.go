@@ -126,6 +126,7 @@ func testPageMovesGuests(t *testing.T, p *consoleProxy) {
 	w := p.open("TORM0001", desktopWidth)
 	w.clickOn(calendarEvent)
 	w.click(removeEventButton)
+	w.moveBookingsTo(nextOpera)
 	w.shows("1 booking cannot be moved: the other event does not have their seat category.")
 	w.shows("their printed ones stop working")
 	w.click("Remove event (move 1, cancel 1)")

@@ -98,6 +98,10 @@ func testManager(t *testing.T, c *harness.DevCluster, w *window) {
 	}
 	w.press("Seminar, Mon 10 Jan, morning, 2 of 2 booked")
 	w.press(removeEventButton)
+	w.tabTo(moveBookings)
+	w.typeKeys(" ")
+	w.tabTo("Move them to")
+	w.typeKeys("L")                  // Later events of this type
 	w.shows("→ Tue 11 Jan, morning") // the new event has one seat, so the second guest gets the next event
 	w.shows("→ Tue 11 Jan, afternoon")
 	w.auditLayouts("city", "body", allWidths...)

@@ -111,6 +111,7 @@ func testPageSaysWhomToTell(_ *testing.T, p *consoleProxy) {
 	w.showsIn(outcomeNote, "“Who has booked” and those on the waiting list")
 
 	w.click(removeEventButton)
+	w.moveBookingsTo(otherConcert)
 	w.click("Remove event (move 1, cancel 1)")
 	w.showsIn(confirmation, "sends no emails")
 	w.clickOn("[data-do=confirm]")

@@ -197,6 +197,7 @@ func managerPreviewsNews(w *window) {
 	w.click("Discard")
 
 	w.click(removeEventButton)
+	w.click(cancelBookings)
 	w.showsIn("[data-key=reach]", "4 guests will get an email") // the waiting list hears of a removal
 	w.has(0, "[data-do=unsent]")                                // this button appears once the console knows
 	w.retryScript(`window.hasMailStatus = true`)
@@ -217,7 +218,7 @@ func managerPreviewsRemovalOfFinishedEvent(w *window) {
 	w.clickOn("[data-do=jump]") // to the event's month
 	w.clickOn(calendarEvent)
 	w.click(removeEventButton)
-	w.clickOn("[name=fate][value=rebook]")
+	w.moveBookingsTo(clustersChoice)
 	w.showsIn("[data-key=reach]", "nobody will get an email")
 	w.auditLayouts("mail-removal-finished", "[data-do=remove]")
 }

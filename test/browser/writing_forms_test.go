@@ -163,8 +163,8 @@ func managerForms() []writingForm {
 			route: []string{concertEntry, "[data-submit=save] [data-key=save]"},
 		},
 		{
-			name: "removal", stage: concerts(nil, withBooking),
-			route: []string{concertEntry, "[data-do=removal]", "[data-do=remove]", "[data-do=confirm]"},
+			name: "removal", stage: concerts(nil, withBooking), fields: fixedFields("#target", clustersChoice),
+			route: []string{concertEntry, "[data-do=removal]", "[name=fate][value=rebook]", "[data-do=remove]:enabled", "[data-do=confirm]"},
 		},
 		{name: "refund", stage: concerts(nil, withOrder), route: guest(".lines [data-do=ask]", "[data-do=confirm]")},
 		{

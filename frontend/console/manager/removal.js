@@ -3,7 +3,7 @@
 import {Archive} from './archive.js';
 import {haveSameTitle, nounOf} from '../common/captions.js';
 import {movesIn} from '../common/changes.js';
-import {isPast, whenBeside, whenInFull} from '../common/dates.js';
+import {whenBeside, whenInFull} from '../common/dates.js';
 import {groupBy} from '../common/groups.js';
 import {placeWords} from '../common/hall.js';
 import {focusOn} from '../common/input.js';
@@ -13,7 +13,7 @@ import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
 import {RefundPanel, causeOf} from './refunds.js';
 import {ReprintPanel} from './reprints.js';
 import {hasPaused, searchIn} from '../common/search.js';
-import {byCustomer, merged, seatsIn, tally} from '../common/seats.js';
+import {byCustomer, merged, tally} from '../common/seats.js';
 import {Targets} from './targets.js';
 import {count, keyOf, list} from '../common/words.js';
 import {paces} from '../common/polling.js';
@@ -45,7 +45,8 @@ const fates = {
 
 export class Removal {
   isOpen = false;
-  fate = 'rebook';
+  /** fate is a key of fates, or archive. It is empty until the manager has chosen. */
+  fate = '';
   /** @type {{revision?: number, titles: string[], isRepeated?: boolean} | undefined} what is to be confirmed */
   asked = undefined;
 
@@ -56,14 +57,13 @@ export class Removal {
   handlers = {
     removal: () => {
       this.isOpen = true;
-      const fateOfPast = this.archive.isOffered ? 'archive' : 'cancel'; // past guests need no new seats
-      this.fate = isPast(this.panel.shown) || this.archive.isOffered ? fateOfPast : 'rebook';
+      this.fate = '';
+      this.targets.chosen = undefined;
       focusOn('[data-key=removal] h2');
     },
     stay: () => {
       this.isOpen = false;
       this.asked = undefined;
-      this.targets.chosen = undefined;
       focusOn('[data-do=removal]');
     },
     fate: (input) => {
@@ -99,6 +99,20 @@ export class Removal {
     return this.isOpen && this.fate === 'rebook' && view.session.hasCatalogue && Boolean(event?.booked);
   }
 
+  /** @returns {boolean} whether the choice of a fate makes a difference */
+  get #hasChoice() {
+    const {booked, held, waiting} = this.panel.shown;
+    return Boolean(booked || held || waiting) || this.archive.isOffered;
+  }
+
+  /** @returns {string | false} what the manager still has to choose before there is a preview */
+  get #missingChoice() {
+    if (!this.fate) {
+      return this.#hasChoice && 'Choose one of these options to see what would happen.';
+    }
+    return this.choosesTarget && this.targets.chosen === undefined && 'Choose where to move the bookings.';
+  }
+
   /** @param {AbortSignal} signal */
   watch(signal) {
     this.plan.watch(paces.staff, signal);
@@ -107,15 +121,12 @@ export class Removal {
 
   /** @returns {string | undefined} what decides the target */
   #question() {
-    if (!this.isOpen || this.fate === 'archive') {
+    if (!this.isOpen || this.fate === 'archive' || this.#missingChoice) {
       return undefined;
     }
 
     const {chosen} = this.targets;
-    if (!this.choosesTarget || chosen === null) {
-      return 'the cluster';
-    }
-    return chosen ? keyOf(chosen) : 'a proposal';
+    return this.choosesTarget && chosen ? keyOf(chosen) : 'the cluster';
   }
 
   /**
@@ -124,7 +135,7 @@ export class Removal {
    * @returns {Promise<Plan>}
    */
   async #load(signal, previous) {
-    const {shown, details, view} = this.panel;
+    const {details, view} = this.panel;
     const chosen = this.choosesTarget ? this.targets.chosen : null;
 
     // A preview names every booking, so it is too long to be asked for each time.
@@ -134,10 +145,7 @@ export class Removal {
       return previous;
     }
 
-    const plan = await this.#preview(chosen ?? undefined, signal);
-    const keepsTitle = plan.moves.length > 0 && plan.moves.every(({event}) => haveSameTitle(event, shown));
-    const proposal = chosen === undefined && !keepsTitle && await this.targets.propose(seatsIn(plan.affected), signal);
-    return {...(proposal ? await this.#preview(proposal, signal) : plan), basis};
+    return {...await this.#preview(chosen ?? undefined, signal), basis};
   }
 
   /**
@@ -183,7 +191,7 @@ export class Removal {
     }
 
     // Consent to remove an empty event does not cover a booking that has come since.
-    const fate = plan.affected.length + plan.released.length === 0 ? 'refuse' : this.fate;
+    const fate = isEmpty(plan) || !this.fate ? 'refuse' : this.fate;
     const to = fate === 'rebook' && plan.to ? `&to=${encodeURIComponent(keyOf(plan.to))}` : '';
     this.asked = undefined;
     await panel.view.send({
@@ -256,7 +264,7 @@ export class Removal {
   /** fatesByCustomer returns a function that says what would become of a booking, or none outside this step. */
   fatesByCustomer() {
     const plan = this.plan.value;
-    if (!plan) {
+    if (!plan || !this.fate) {
       return undefined;
     }
 
@@ -289,22 +297,32 @@ export class Removal {
 
     const archive = 'Archive the event (no bookings are moved or refunded)';
     const offered = this.archive.isOffered ? {archive, ...fates} : fates;
-    const effects = this.fate === 'archive' ?
-      this.archive.render(Boolean(this.asked)) :
-      loaded(this.plan, 'the preview', (plan) => this.#consequences(plan));
     return html`
       <section data-key="removal">
         <div class="head">
           <h2 tabindex="-1">Remove this event</h2>
           <button class="quiet" data-do="stay">Keep the event</button>
         </div>
-        <fieldset class="opts">
-          <legend class="gone">What to do with the bookings</legend>
-          ${choices('fate', offered, this.fate, 'fate')}
-        </fieldset>
+        ${this.#hasChoice && html`
+          <fieldset class="opts" data-key="fates">
+            <legend class="gone">What to do with the bookings</legend>
+            ${choices('fate', offered, this.fate, 'fate')}
+          </fieldset>`}
         ${this.choosesTarget && this.targets.render()}
-        ${effects}
+        ${this.#effects()}
       </section>`;
+  }
+
+  #effects() {
+    if (this.#missingChoice) {
+      return html`
+        <p class="moves soft" data-key="missing choice">${this.#missingChoice}</p>
+        <p class="row" data-key="remove"><button data-do="remove" disabled>Remove event</button></p>`;
+    }
+    if (this.fate === 'archive') {
+      return this.archive.render(Boolean(this.asked));
+    }
+    return loaded(this.plan, 'the preview', (plan) => this.#consequences(plan));
   }
 
   /** @param {Plan} plan */
@@ -315,7 +333,8 @@ export class Removal {
     const moved = affected.filter(isKept);
     const cancelled = affected.filter((booking) => !isKept(booking));
     const isRefused = this.fate === 'refuse' && (affected.length > 0 || Boolean(event?.held));
-    const isPossible = !isRefused && details.state === 'loaded' && this.plan.state === 'loaded';
+    const isChosen = Boolean(this.fate) || isEmpty(plan); // the preview may know of a first booking before the panel
+    const isPossible = isChosen && !isRefused && details.state === 'loaded' && this.plan.state === 'loaded';
     const inNumbers = `Remove event (move ${moved.length}, cancel ${cancelled.length})`;
     const words = affected.length > 0 && !isRefused ? inNumbers : 'Remove event';
 
@@ -332,8 +351,8 @@ export class Removal {
     const again = this.asked?.isRepeated && 'Availability has changed, ' +
       'so guests would be moved to an event with a different title. Please check again. ';
     const used = event?.checkedIn ? `This includes ${count(event.checkedIn, 'used ticket')}. ` : '';
-    const reach = affected.length + released.length > 0 && !isRefused ? this.panel.removalAudience.wordsForRemoval : '';
-    const telling = affected.length + released.length > 0 ?
+    const reach = !isEmpty(plan) && !isRefused ? this.panel.removalAudience.wordsForRemoval : '';
+    const telling = !isEmpty(plan) ?
       `${reach || 'DEMS sends no emails about this.'} You will get a list of the affected guests. ` : '';
     const question = this.asked && isPossible && confirmation({
       title: `Remove this ${nounOf(view.session, shown)} with ${tally(affected, 'booking')}?`,
@@ -366,6 +385,11 @@ export class Removal {
 /** @param {Affected} booking */
 function isMoved({outcome}) {
   return outcome === 'rebooked';
+}
+
+/** @param {Plan} plan */
+function isEmpty({affected, released}) {
+  return affected.length + released.length === 0;
 }
 
 /** @param {Plan} plan */

@@ -2,7 +2,7 @@
 
 import {readEvents} from './pages.js';
 import {haveSameTitle} from '../common/captions.js';
-import {firstDayFrom, startOf, whenBeside} from '../common/dates.js';
+import {firstDayFrom, whenBeside} from '../common/dates.js';
 import {cityOf, isOwn} from '../common/ids.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -40,17 +40,6 @@ export class Targets {
   }
 
   /**
-   * propose returns a later event with the same title: the first that has room for everybody, or else the roomiest.
-   * @param {number} seats
-   * @param {AbortSignal} signal
-   * @returns {Promise<Event | undefined>}
-   */
-  async propose(seats, signal) {
-    const later = (await this.#repeats(signal)).filter((event) => startOf(event) >= startOf(this.panel.shown));
-    return later.find(({available}) => available >= seats) ?? later.sort((a, b) => b.available - a.available)[0];
-  }
-
-  /**
    * repeats returns the coming events that have the same type and title, and a free seat.
    * @param {AbortSignal} signal
    */
@@ -85,18 +74,13 @@ export class Targets {
     return {repeats, others: page.events.filter((event) => !taken.has(keyOf(event)))};
   }
 
-  /** @returns {Event | undefined} what the manager has chosen, or else what is proposed */
-  get #current() {
-    return this.chosen === undefined ? this.removal.plan.value?.to : this.chosen ?? undefined;
-  }
-
-  /** offered has the current target even if the search does not find it. */
+  /** offered has the chosen target even if the search does not find it. */
   #offered() {
     const candidates = this.candidates.value;
     const found = candidates ? [...candidates.repeats, ...candidates.others] : [];
-    const current = this.#current;
-    const isMissing = current && !found.some((event) => keyOf(event) === keyOf(current));
-    return isMissing ? [current, ...found] : found;
+    const {chosen} = this;
+    const isMissing = chosen && !found.some((event) => keyOf(event) === keyOf(chosen));
+    return isMissing ? [chosen, ...found] : found;
   }
 
   render() {
@@ -111,7 +95,9 @@ export class Targets {
         <div>
           <label class="lab" for="target">Move them to</label>
           <select id="target" data-change="target">
-            <option data-key="automatic" value="" ${!this.#current && html`selected`}>${automatic}</option>
+            <option data-key="none" value="none" disabled ${this.chosen === undefined && html`selected`}
+              >Choose an event</option>
+            <option data-key="automatic" value="" ${this.chosen === null && html`selected`}>${automatic}</option>
             ${this.#group('Same title', offered.filter(isRepeat))}
             ${this.#group('Other events', offered.filter((event) => !isRepeat(event)))}
           </select>
@@ -131,7 +117,7 @@ export class Targets {
    */
   #group(label, events) {
     const {shown, view} = this.panel;
-    const current = this.#current && keyOf(this.#current);
+    const current = this.chosen && keyOf(this.chosen);
     const options = events.map((event) => {
       const name = event.title ?? view.session.typeLabel(event.eventType);
       const parts = [name, whenBeside(event, shown), event.venue, `${event.available.toLocaleString('en')} available`];

@@ -64,7 +64,7 @@
         hasFile = true;
       } else if (field && field.type !== 'file' && field.value !== value) {
         field.value = value;
-        field.dispatchEvent(new Event('input', {bubbles: true}));
+        field.dispatchEvent(new Event(field.dataset.change ? 'change' : 'input', {bubbles: true}));
       }
     }
   };
