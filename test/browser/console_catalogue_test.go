@@ -143,6 +143,7 @@ func testPageManagerWithCustomIDs(t *testing.T, p *consoleProxy) {
 
 	w.click("Add an event")
 	w.fill("#type", "play")
+	w.unfold(eventIDFold)
 	w.fill("#name", " Macbeth-1 ")
 	w.fill("#title", "Macbeth")
 	w.fill("#endDate", "2033-05-25")

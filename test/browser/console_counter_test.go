@@ -36,6 +36,7 @@ func testPageSeasonSetup(_ *testing.T, p *consoleProxy) {
 	w.shows("There are no events in May 2033.")
 	w.has(1, `.note a[href="#import"]`)
 
+	w.press(setupFold)
 	w.press("Event types")
 	w.has(3, panelRow) // the built-in types: conference, seminar and trade show
 	p.on("PUT", afterApplying(dropConnection))
@@ -57,6 +58,7 @@ func testPageSeasonSetup(_ *testing.T, p *consoleProxy) {
 	w.fill("#title", "Peter Pan")
 	w.fill("#venue", "Main Stage")
 	w.fill("#startTime", "15:00")
+	w.unfold(ticketingFold)
 	w.addCategory("stalls", "20")
 	w.click("Add event")
 	w.shows("stalls: 0 of 20 booked")
@@ -126,6 +128,7 @@ func managerPostpones(p *consoleProxy, w *window, event string) {
 func managerIsWarnedOfClosingTime(w *window) {
 	const warning = `[data-key="note closes"]`
 	w.press("Edit details")
+	w.press(salesFold)
 	w.fill("#closes", "2033-06-30T12:00")
 	w.press("Save")
 	w.shows("Event saved.")

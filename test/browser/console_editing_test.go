@@ -94,7 +94,9 @@ func testPageColleagueAdds(_ *testing.T, p *consoleProxy) {
 	w.click("Add an event")
 	w.fill("#date", "2033-05-20")
 	w.fill("#title", "Mine")
+	w.unfold(salesFold)
 	w.fill("#offerSeconds", "900")
+	w.unfold(eventIDFold)
 	w.click("Use a short ID")
 
 	release := p.delay("PUT")
@@ -156,7 +158,9 @@ func testPageSalesWindow(_ *testing.T, p *consoleProxy) {
 
 	w.click("Add an event")
 	w.fill("#date", "2033-05-20")
+	w.unfold(eventIDFold)
 	w.click("Use a short ID")
+	w.unfold(salesFold)
 	w.fill("#opens", opens)
 	w.fill("#closes", opens)
 	w.click("Add event")

@@ -280,6 +280,7 @@ func testPageUploadsPlan(t *testing.T, p *consoleProxy) {
 		w.uploadFile(path)
 	}
 
+	w.unfold(setupFold)
 	w.click("Seating plans")
 	upload("Row,Seat", "A,1-4", "A,4")
 	w.shows("The plan cannot be saved yet.")

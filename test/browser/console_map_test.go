@@ -154,7 +154,9 @@ func testPageHallAndSeats(_ *testing.T, p *consoleProxy) {
 	p.putEvent("seminar/TOR:ball", eventFields{"date": "2033-07-02", "capacity": 180})
 	w.click("Add an event")
 	w.has(2, "#plan option") // no plan, and TOR:main
+	w.unfold(eventIDFold)
 	w.fill("#name", "ball")
+	w.unfold(ticketingFold)
 	w.fill("#plan", "TOR:main")
 	w.click("Add event")
 	w.shows("Seats: from 180 to the 240 seats in the seating plan")

@@ -100,6 +100,7 @@ func (n *night) expectNotLogged(secrets ...string) {
 }
 
 func (n *night) upload(w *window) {
+	w.unfold(setupFold)
 	w.click("Seating plans")
 	w.uploadFile("../../examples/harbour-hall.csv")
 	w.has(300, "[data-do=place]") // the seats in that file

@@ -24,6 +24,7 @@ func testPageUploadsPlans(t *testing.T, p *consoleProxy) {
 		w.uploadFile(path)
 	}
 
+	w.unfold(setupFold)
 	w.click("Seating plans")
 	// The pit has the seats 1 to 9, but claims to have 5.
 	upload("club.csv", "Section,From,To,Seats\nPit,1,9,5\nBox,1,2,2\n")

@@ -90,6 +90,7 @@ func testManager(t *testing.T, c *harness.DevCluster, w *window) {
 	w.press("Add an event")
 	w.auditLayouts("a new event", "body", allWidths...)
 	w.do(chromedp.SetValue(chromedp.CSS("#date"), "2033-01-11"), chromedp.SetValue(chromedp.CSS("#seats"), "1"))
+	w.press(eventIDFold)
 	w.click("Use a short ID")
 	w.press("Add event")
 	w.shows("Event added.")

@@ -39,6 +39,7 @@ func testPageKeepsDrafts(t *testing.T, p *consoleProxy) {
 
 	w.click("Add an event")
 	w.fill("#title", "Pottery")
+	w.unfold(ticketingFold)
 	w.addCategory("wheel", "4")
 	w.do(chromedp.Reload())
 	w.click("Add event")

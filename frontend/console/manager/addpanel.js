@@ -6,9 +6,10 @@ import {CategoryRows} from './categories.js';
 import {dateOf, dayLength, dayOffset, isPast, whenInFull} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {
-  differences, editsIn, leadingFields, membersOf, otherDetailFields, termFields, textsOf, ticketTypeFields, timeFields,
-  validate,
+  descriptionFields, differences, editsIn, leadingFields, membersOf, salesFold, termFields, textsOf, ticketTypeFields,
+  timeFields, usesTicketing, validate,
 } from './fields.js';
+import {Folds} from './folds.js';
 import {isLimit, unsold} from './hallnotes.js';
 import {planOptions, plansOf} from './hallspanel.js';
 import {isOwn, patterns, shortEventID} from '../common/ids.js';
@@ -45,10 +46,12 @@ export class AddPanel {
   name = '';
   wantsShortID = false;
   categories = new CategoryRows();
+  folds = new Folds();
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     ...this.categories.handlers,
+    fold: (summary) => this.folds.toggle(summary),
     create: (form) => this.#create(form),
     type: (form) => this.#read(form),
     confirm: () => this.clash && this.#put(this.clash.draft, this.clash.existing),
@@ -177,6 +180,8 @@ export class AddPanel {
       return;
     }
 
+    this.folds.reopenUsed();
+
     const city = this.view.session.homeCity;
     const {date, ...undated} = this.typed;
     const name = this.#ownName;
@@ -246,14 +251,10 @@ export class AddPanel {
   }
 
   render() {
-    const {boxOffice, hasCatalogue, hasTicketTypes, halls} = this.view.session;
-    const hall = halls.planned(this.typed.plan);
+    const {boxOffice, hasCatalogue} = this.view.session;
     const [places = 0, seats] = [this.#places, Number(this.typed.capacity)];
     const isKnown = boxOffice.value !== undefined;
     const endsFrom = hasCatalogue ? this.typed.date || this.date || firstDate : undefined;
-    const terms = hasCatalogue && termFields(this.typed, this.categories.render({}, hall));
-    const fields = [otherDetailFields(this.typed), terms, hasTicketTypes && ticketTypeFields(this.typed)];
-    const details = isKnown ? boxOffice.value && fields : loaded(boxOffice, 'the form', () => false);
     const when = html`${this.#dateField(!boxOffice.value)}${boxOffice.value && timeFields(this.typed, {endsFrom})}`;
     return html`
       <form data-submit="create" data-input="type" data-key="add ${this.date} ${this.slot}">
@@ -265,21 +266,41 @@ export class AddPanel {
           ${this.original && this.#aboutCopy(this.original)}
           ${boxOffice.value ? leadingFields(this.typed, when, true) : when}
           ${this.#typeField()}
-          ${this.#hallField()}
+          ${isKnown ? boxOffice.value && descriptionFields(this.typed) : loaded(boxOffice, 'the form', () => false)}
           <div data-key="seats">
             <label class="lab" for="seats">Seats</label>
             <input id="seats" type="number" name="capacity" min="1" max="1000000" value="${this.typed.capacity}"
               placeholder="${places || usualSeats}">
           </div>
           ${seats > 0 && seats < places && unsold(places, seats)}
-          ${details}
-          ${hasCatalogue && [nameField(this.name, this.#ownName), this.#mayBeShort && this.#shortField()]}
+          ${hasCatalogue && this.#ticketingFold()}
+          ${boxOffice.value && salesFold(this.typed, this.folds)}
+          ${hasCatalogue && this.#idFold()}
         </div>
         <p class="submit">
           <button class="main" ${blockedIf(this.view.action.busy || !this.#isReady)}>Add event</button>
         </p>
       </form>
       ${this.clash && this.#question(this.clash)}`;
+  }
+
+  #ticketingFold() {
+    const {halls, hasTicketTypes} = this.view.session;
+    const {typed} = this;
+    return this.folds.render({key: 'ticketing', title: 'Seating and tickets', isUsed: usesTicketing(typed)}, [
+      this.#hallField(),
+      termFields(typed, this.categories.render({}, halls.planned(typed.plan))),
+      hasTicketTypes && ticketTypeFields(typed),
+    ]);
+  }
+
+  /** idFold also opens if the ID is taken, because the question then advises a new one. */
+  #idFold() {
+    const isUsed = Boolean(this.name || this.wantsShortID || this.clash);
+    return this.folds.render({key: 'id', title: 'Event ID', isUsed}, [
+      nameField(this.name, this.#ownName),
+      this.#mayBeShort && this.#shortField(),
+    ]);
   }
 
   /** @param {import('../common/types.js').Event} original */

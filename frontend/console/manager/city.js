@@ -5,6 +5,7 @@ import {isOn} from './audience.js';
 import {calendar} from './calendar.js';
 import {dateOf, dayInFull, dayOffset} from '../common/dates.js';
 import {EventPanel} from './eventpanel.js';
+import {Folds, unfoldInvalidFields} from './folds.js';
 import {found} from './found.js';
 import {GuestPanel} from './guestpanel.js';
 import {HallsPanel} from './hallspanel.js';
@@ -22,7 +23,7 @@ import {either} from '../common/time.js';
 import {narrow, timetable} from './timetable.js';
 import {TypesPanel} from './typespanel.js';
 import {UnsavedWork} from './unsaved.js';
-import {canHaveEvents, keyOf, monthName, monthOffset, today} from '../common/words.js';
+import {canHaveEvents, defaultTypes, keyOf, monthName, monthOffset, today} from '../common/words.js';
 import {paces} from '../common/polling.js';
 
 /**
@@ -56,6 +57,7 @@ export class CityView {
   /** @type {EventPanel | undefined} the one that was open last. A search for a guest looks there. */
   lastEvent = undefined;
   showsSales = false;
+  #folds = new Folds();
   #panelClosed = new AbortController();
   /** @type {AbortSignal | undefined} */
   #viewLeft = undefined;
@@ -135,6 +137,7 @@ export class CityView {
       },
       guests: () => this.open(new GuestPanel(this)),
       unsent: () => this.goTo(new UnsentPanel(this)),
+      foldSetup: (summary) => this.#folds.toggle(summary),
       types: () => this.open(new TypesPanel(this)),
       halls: () => this.open(new HallsPanel(this)),
       sales: () => {
@@ -170,6 +173,7 @@ export class CityView {
     this.nearest.watch(paces.staff, signal);
     this.mail.watch(paces.mail, signal);
     narrow.addEventListener('change', changed, {signal});
+    unfoldInvalidFields(signal);
     this.#watchPanel();
     addEventListener('draw', () => this.#resume(), {signal});
     signal.addEventListener('abort', () => this.action.moveOn());
@@ -311,15 +315,12 @@ export class CityView {
     return html`
       <div class="title">
         <h1>${this.title}, <span>${this.day ? dayInFull(this.day) : monthName(this.month)}</span></h1>
-        <p class="do">
-          ${this.session.hasCatalogue && html`
-            <button data-key="types" class="quiet" data-do="types">Event types</button>`}
-          ${this.session.hasPlaces && html`
-            <button data-key="halls" class="quiet" data-do="halls">Seating plans</button>`}
+        <div class="do">
+          ${this.session.hasCatalogue && this.#setup()}
           ${this.hasMail && html`<button data-key="unsent" class="quiet" data-do="unsent">Unsent email</button>`}
           <button data-key="guests" data-do="guests">Find a guest</button>
           <button data-key="add" class="main" data-do="add" value="${date} 0">Add an event</button>
-        </p>
+        </div>
       </div>
       ${this.setAside?.unsaved && note({
         key: 'set aside',
@@ -336,6 +337,16 @@ export class CityView {
           ${loaded(this.programme, 'the events', (programme) => this.#events(programme))}
         </div>
       </div>`;
+  }
+
+  /** setup is folded away until there is a custom event type, or an event with a seating plan is shown. */
+  #setup() {
+    const {types, hasPlaces} = this.session;
+    const hasCustomTypes = types.some(([name]) => !Object.hasOwn(defaultTypes, name));
+    const isUsed = hasCustomTypes || Boolean(this.programme.value?.events.some(({plan}) => plan));
+    return this.#folds.render({key: 'setup', title: 'Setup', isUsed, handler: 'foldSetup'}, html`
+      <button data-key="types" class="quiet" data-do="types">Event types</button>
+      ${hasPlaces && html`<button data-key="halls" class="quiet" data-do="halls">Seating plans</button>`}`);
   }
 
   /** @param {import('./programme.js').Programme} programme */

@@ -77,9 +77,8 @@ export class DoorList {
     const status = isLoading ? 'Loading the list…' : saved;
 
     return html`
-      <p class="row" data-key="door">
-        <button data-do="guestList">Print the guest list</button>
-        <button data-key="door" data-do="door" ${blockedIf(isLoading)}>Download the door list (CSV)</button>
+      <p class="row minor" data-key="door">
+        <button class="quiet" data-do="door" ${blockedIf(isLoading)}>Download the door list (CSV)</button>
         <span class="soft" role="status">${status}</span>
       </p>
       ${failure && note({

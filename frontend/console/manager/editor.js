@@ -6,6 +6,7 @@ import {Failure, asFailure} from '../common/failure.js';
 import {
   detailFields, differences, editsIn, linkRule, membersOf, namedIn, termFields, textsOf, ticketTypeFields, validate,
 } from './fields.js';
+import {unfoldAround} from './folds.js';
 import {isOwn} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {changed, html} from '../common/markup.js';
@@ -53,9 +54,7 @@ export class Editor {
     type: (form) => this.#read(form),
     save: (form) => this.save(form),
     discard: () => {
-      const opener = this.#opener();
-      this.#reset();
-      focusOn(opener);
+      focusOn(this.#end());
     },
   };
 
@@ -88,11 +87,6 @@ export class Editor {
     this.#hasOwnEnd = false;
     this.categories.show(this.base?.categories);
     focusOn('[data-submit=save] .fields :is(input:not([type=hidden]), textarea, button)');
-  }
-
-  /** opener selects the button that has opened the step. */
-  #opener() {
-    return `[data-do=${this.step ?? 'edit'}]`;
   }
 
   /** @param {HTMLFormElement} form */
@@ -141,7 +135,9 @@ export class Editor {
       return;
     }
 
-    const {shown, path, view} = this.panel;
+    const {shown, path, view, folds} = this.panel;
+    folds.reopenUsed();
+
     const {base, edits} = this;
     const capacity = Number(edits.capacity ?? (base ?? shown).capacity);
     const hasDetails = namedIn(edits).length > 0;
@@ -198,9 +194,7 @@ export class Editor {
       return;
     }
 
-    const opener = this.#opener();
-    this.#reset();
-    catchFocus(opener);
+    catchFocus(this.#end());
   }
 
   /** catchUp puts the edits on top of what a colleague has saved, and reports whether it shows that. */
@@ -220,12 +214,16 @@ export class Editor {
     return true;
   }
 
-  #reset() {
+  /** end ends the editing, and returns the selector of the button that has opened the step. */
+  #end() {
+    const opener = `[data-do=${this.step ?? 'edit'}]`;
     this.base = undefined;
     this.edits = {};
     this.step = undefined;
     this.overtaken = undefined;
     this.#refill();
+    unfoldAround(document.querySelector(opener));
+    return opener;
   }
 
   /** refill resets the fields to the editor's state. After typing, a field ignores changes to its value attribute. */
@@ -249,7 +247,6 @@ export class Editor {
         ${blockedIf(this.view.action.busy || this.#hasNoMove())}>${steps[step ?? 'edit'].save}</button>`;
 
     return html`
-      ${!step && this.#offers(event)}
       <form data-submit="save" data-input="type" data-key="editor">
         ${step && html`<div class="head" data-key="step"><h2>${steps[step].heading}</h2></div>`}
         ${step !== 'postpone' && step !== 'ticketTypes' && this.#seatsField(event, texts, !step && save)}
@@ -269,28 +266,6 @@ export class Editor {
     const looksLikeMove = this.step === 'postpone' || 'venue' in this.edits;
     return looksLikeMove && this.view.mayHaveMail && html`
       <p class="small soft" data-key="effect">The time and the venue stay the same, so nobody will get an email.</p>`;
-  }
-
-  /**
-   * offers are the buttons for what a manager can do with an event at the cluster's level.
-   * @param {Event} event
-   */
-  #offers({revision, plan}) {
-    const {hasCatalogue, hasPlaces, hasReseating, hasTicketTypes} = this.view.session;
-    return Boolean(revision) && html`
-      <p class="row offers" data-key="offers">
-        ${hasCatalogue && html`
-          <button data-key="counter" data-do="counter">Sell at the counter</button>
-          <button data-key="postpone" data-do="postpone">Postpone</button>
-          <button data-key="terms" data-do="terms">Categories</button>`}
-        <button data-key="edit" data-do="edit">Edit details</button>
-        ${hasCatalogue && html`<button data-key="copy" data-do="copy">Copy</button>`}
-        ${hasPlaces && html`<button data-key="places" data-do="places">Seat map</button>`}
-        ${hasTicketTypes && html`<button data-key="ticket types" data-do="ticketTypes">Ticket types</button>`}
-        ${hasTicketTypes && html`<button data-key="totals" data-do="totals">Ticket totals</button>`}
-        ${this.view.hasMail && html`<button data-key="message" data-do="message">Email the guests</button>`}
-        ${hasReseating && plan && html`<button data-key="reprints" data-do="reprints">Seat changes</button>`}
-      </p>`;
   }
 
   /**
@@ -328,8 +303,10 @@ export class Editor {
         ];
       case 'ticketTypes':
         return ticketTypeFields(texts);
-      default:
-        return detailFields(texts, {hasDate, endsFrom: hasDate || this.view.session.hasCatalogue ? firstDay : ''});
+      default: {
+        const endsFrom = hasDate || this.view.session.hasCatalogue ? firstDay : '';
+        return detailFields(texts, {hasDate, endsFrom}, this.panel.folds);
+      }
     }
   }
 

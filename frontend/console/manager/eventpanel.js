@@ -8,7 +8,10 @@ import {CounterPanel} from './counter.js';
 import {daysInFull} from '../common/dates.js';
 import {DoorList} from './doorlist.js';
 import {Editor} from './editor.js';
+import {mainActions, ticketingActions} from './eventactions.js';
 import {Finder} from './finder.js';
+import {Folds} from './folds.js';
+import {GuestFile} from './guestfile.js';
 import {guestLine, listedOrder} from '../common/guestline.js';
 import {GuestListPanel} from './guestlist.js';
 import {GuestPanel} from './guestpanel.js';
@@ -24,6 +27,7 @@ import {PlacesPanel} from './placespanel.js';
 import {Recent} from './recent.js';
 import {Removal} from './removal.js';
 import {ReprintPanel} from './reprints.js';
+import {ShareLink} from './sharelink.js';
 import {TotalsPanel} from './totals.js';
 import {Waitlist} from './waitlist.js';
 import {count, keyOf} from '../common/words.js';
@@ -37,11 +41,13 @@ import {paces} from '../common/polling.js';
 /** @typedef {Guests & import('./pager.js').PagePosition} Details */
 
 export class EventPanel {
+  folds = new Folds();
   editor = new Editor(this);
   finder = new Finder(this);
   holds = new Holds(this);
   waitlist = new Waitlist(this);
   doorList = new DoorList(this);
+  guestFile = new GuestFile(this);
   recent = new Recent(this);
   removal = new Removal(this);
   /** @type {Audience} */
@@ -63,7 +69,9 @@ export class EventPanel {
     ...this.holds.handlers,
     ...this.waitlist.handlers,
     ...this.doorList.handlers,
+    ...this.guestFile.handlers,
     ...this.removal.handlers,
+    fold: (summary) => this.folds.toggle(summary),
     page: (button) => this.pager.turn(button),
     guest: (button) => this.showGuest(button.value),
     counter: () => this.#leaveFor(new CounterPanel(this)),
@@ -91,6 +99,8 @@ export class EventPanel {
     this.chosen = chosen;
     this.key = keyOf(chosen);
     this.path = `/v1/events/${this.key}`;
+    this.shareLink = new ShareLink(chosen);
+    Object.assign(this.handlers, this.shareLink.handlers);
   }
 
   /** @returns {import('../common/types.js').Event} the event, or what was last known of it */
@@ -152,7 +162,9 @@ export class EventPanel {
     const isGone = this.details.failure?.code === 'event_not_found';
     const parts = (/** @type {Details} */ all) => [
       this.#facts(all.event),
+      !editor.step && [this.shareLink.render(), mainActions(this, all.event)],
       editor.render(all.event),
+      !editor.step && ticketingActions(this, all.event),
       this.removal.render(),
       this.#people(all),
       this.holds.render(),

@@ -242,9 +242,10 @@ function salesFields(texts, names) {
  * detailFields are the fields for everything but the seats and their terms.
  * @param {Texts} texts
  * @param {Dates} dates
+ * @param {import('./folds.js').Folds} folds
  */
-export function detailFields(texts, dates) {
-  return [leadingFields(texts, timeFields(texts, dates)), otherDetailFields(texts)];
+export function detailFields(texts, dates, folds) {
+  return [leadingFields(texts, timeFields(texts, dates)), descriptionFields(texts), salesFold(texts, folds)];
 }
 
 /**
@@ -260,27 +261,52 @@ export function leadingFields(texts, when, takesFocus = false) {
     </div>`;
 }
 
-/** @param {Texts} texts */
-export function otherDetailFields(texts) {
-  const seconds = Number(texts.offerSeconds) || (texts.paid ? paidOffer : 0);
-
+/**
+ * descriptionFields are the venue and the description.
+ * @param {Texts} texts
+ */
+export function descriptionFields(texts) {
   // The HTML parser drops a line break at the start of a textarea. The extra one protects any in the description.
   return html`
     <div class="fields" data-key="fields">
       ${field(texts, 'venue', html`dir="auto"`)}
       <div>
         <label class="lab" for="description">${fields.description.label}</label>
-        <textarea id="description" name="description" rows="3" dir="auto" aria-describedby="linking"
-          >${'\n'}${texts.description}</textarea>
+        <textarea id="description" name="description" rows="3" dir="auto"
+          aria-describedby="formatting ${texts.paid && 'linking'}">${'\n'}${texts.description}</textarea>
       </div>
-      ${linkRule(texts)}
+      <p class="small soft" id="formatting">
+        A blank line starts a new paragraph. Lines that begin with “-&nbsp;” or “1.&nbsp;” become a list.
+      </p>
+      ${texts.paid && linkRule(texts)}
+    </div>`;
+}
+
+/**
+ * salesFold has the sales times, and the time to accept an offer.
+ * @param {Texts} texts
+ * @param {import('./folds.js').Folds} folds
+ */
+export function salesFold(texts, folds) {
+  const seconds = Number(texts.offerSeconds) || (texts.paid ? paidOffer : 0);
+  const isUsed = Boolean(texts.opens || texts.closes || Number(texts.offerSeconds));
+  return folds.render({key: 'sales', title: 'Sales times and waiting list', isUsed}, html`
+    <div class="fields">
       ${salesFields(texts, ['opens', 'closes'])}
       ${field(texts, 'offerSeconds', html`min="0" max="604800" aria-describedby="offer"`)}
       <p class="small soft" id="offer">
         When a seat becomes available, it is ${seconds > 0 ? `held for ${duration(seconds)}` : 'booked immediately'}
         for the first customer on the waiting list.
       </p>
-    </div>`;
+    </div>`);
+}
+
+/**
+ * usesTicketing reports whether an event has more than free, unnumbered seats of one kind, one for each customer.
+ * @param {Texts} texts
+ */
+export function usesTicketing({plan, categories, paid, ticketTypes, seatsPerCustomer}) {
+  return Boolean(plan || categories || paid || ticketTypes) || Number(seatsPerCustomer) > 1;
 }
 
 /**

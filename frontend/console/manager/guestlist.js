@@ -24,6 +24,9 @@ const orders = {
   checkIn: {label: 'Not checked in first', keyOf: ({checkedIn}, name) => `${checkedIn ? 1 : 0} ${name}`},
 };
 
+/** fileHeadings are the headings that differ in the file. */
+export const fileHeadings = {Seat: 'Place'};
+
 /**
  * GuestListPanel reads the list once for each order, and shows when it did. It has no codes, so a lost sheet lets
  * nobody in.
@@ -35,16 +38,8 @@ export class GuestListPanel {
 
   /** @type {Load<string, Guests>} */
   guests = new Load(() => this.order, async (order, signal) => {
-    const {api, addressBook} = this.former.view.session;
-    const {seats} = await readGuests(api, this.former.path, signal);
-    const contacts = await addressBook.read(seats.map(({customerID}) => customerID), signal);
-
-    const keyed = seats.map((seat) => {
-      const {name, email} = contacts.get(seat.customerID) ?? {};
-      return {seat, key: orders[order].keyOf(seat, name || email || guestName(seat.customerID) || seat.customerID)};
-    });
-    keyed.sort((one, other) => byName(one.key, other.key) || byName(one.seat.customerID, other.seat.customerID));
-    return {seats: keyed.map(({seat}) => seat), time: new Date(api.clock.now()).toISOString()};
+    const seats = await readSortedGuests(this.former, order, signal);
+    return {seats, time: new Date(this.former.view.session.api.clock.now()).toISOString()};
   });
 
   /** @type {import('../common/types.js').Handlers} */
@@ -90,19 +85,48 @@ export class GuestListPanel {
   /** @param {Guests} guests */
   #table({seats, time}) {
     const used = seats.filter(({checkedIn}) => checkedIn).length;
-    const {shown, view} = this.former;
-    const table = this.sheet.render(`guests-${shown.eventID}`, seats, {
-      'Customer': ({customerID}) => this.sheet.guestCell(customerID),
-      'Ticket': ({ticket}) => ticket,
-      'Seat': ({place, split, category}) => {
-        return seatingOf({places: [place], split}) || view.session.halls.nameOf(shown, category);
-      },
-      'Ticket type': ({ticketType}) => ticketType,
-      'Order': ({orderID}) => orderID && orderCell(orderID),
-      'Checked in': ({checkedIn, outside}) => checkedIn ? checkInCell(moment(checkedIn), Boolean(outside)) : '☐',
-    }, {Seat: 'Place'});
+    const columns = guestColumns(this.former, (customer) => this.sheet.guestCell(customer));
+    const table = this.sheet.render(`guests-${this.former.shown.eventID}`, seats, columns, fileHeadings);
     return html`<p>${count(seats.length, 'seat')}, ${used} checked in, as of ${moment(time)}.</p>${table}`;
   }
+}
+
+/**
+ * readSortedGuests returns all booked seats of a panel's event.
+ * @param {import('./eventpanel.js').EventPanel} panel
+ * @param {string} order a key of orders
+ * @param {AbortSignal} signal
+ * @returns {Promise<Guest[]>}
+ */
+export async function readSortedGuests({view, path}, order, signal) {
+  const {api, addressBook} = view.session;
+  const {seats} = await readGuests(api, path, signal);
+  const contacts = await addressBook.read(seats.map(({customerID}) => customerID), signal);
+
+  const keyed = seats.map((seat) => {
+    const {name, email} = contacts.get(seat.customerID) ?? {};
+    return {seat, key: orders[order].keyOf(seat, name || email || guestName(seat.customerID) || seat.customerID)};
+  });
+  keyed.sort((one, other) => byName(one.key, other.key) || byName(one.seat.customerID, other.seat.customerID));
+  return keyed.map(({seat}) => seat);
+}
+
+/**
+ * @param {import('./eventpanel.js').EventPanel} panel
+ * @param {(customer: string) => unknown} customerCell
+ * @returns {import('./sheet.js').Columns<Guest>}
+ */
+export function guestColumns({shown, view}, customerCell) {
+  return {
+    'Customer': ({customerID}) => customerCell(customerID),
+    'Ticket': ({ticket}) => ticket,
+    'Seat': ({place, split, category}) => {
+      return seatingOf({places: [place], split}) || view.session.halls.nameOf(shown, category);
+    },
+    'Ticket type': ({ticketType}) => ticketType,
+    'Order': ({orderID}) => orderID && orderCell(orderID),
+    'Checked in': ({checkedIn, outside}) => checkedIn ? checkInCell(moment(checkedIn), Boolean(outside)) : '☐',
+  };
 }
 
 /**

@@ -10,9 +10,14 @@ import {blockedIf, note} from '../common/parts.js';
 /** mostRows is how many rows are shown and printed at once. The file has all. */
 const mostRows = 2000;
 
+/**
+ * @template T
+ * @typedef {Record<string, (row: T) => unknown>} Columns By their headings. A cell may be {text, markup}.
+ */
+
 export class Sheet {
   #first = 0;
-  #save = async () => {};
+  #saveShown = async () => {};
   #isSaving = false;
   /** @type {Failure | undefined} why the last file has no names */
   #failure = undefined;
@@ -20,7 +25,7 @@ export class Sheet {
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     print: () => print(),
-    saveSheet: () => this.#save(),
+    saveSheet: () => this.#saveShown(),
     sheetPart: (select) => {
       this.#first = Number(select.value);
     },
@@ -50,8 +55,22 @@ export class Sheet {
   }
 
   /**
-   * download adds the customers' current names and addresses as the last columns, where they don't disturb scripts. If
+   * save adds the customers' current names and addresses as the last columns, where they don't disturb scripts. If
    * they can't be read, it still saves the rest, because the list of a removed event can't be loaded again.
+   * @template T
+   * @param {string} name of the file, without its extension
+   * @param {T[]} rows
+   * @param {Columns<T>} columns
+   * @param {Record<string, string>} fileHeadings the headings that differ in the file, where scripts depend on them
+   */
+  save(name, rows, columns, fileHeadings) {
+    const {headings, cellsOf} = layOut(rows, columns);
+    const header = headings.map((heading) => fileHeadings[heading] ?? heading);
+    const texts = rows.map((row) => cellsOf(row).map((cell) => String(cell.text ?? cell)));
+    return this.#download(`${name}.csv`, header, texts);
+  }
+
+  /**
    * @param {string} name
    * @param {string[]} header
    * @param {string[][]} rows
@@ -72,21 +91,27 @@ export class Sheet {
     download(name, csvFile([[...header, 'Name', 'Email'], ...named]));
   }
 
+  /** warning says that the last file lacks the names, if it does. */
+  warning() {
+    return this.#failure && note({
+      key: 'file',
+      title: 'The file was saved without names and addresses. Try downloading it again.',
+      text: this.#failure.message,
+      refused: true,
+    });
+  }
+
   /**
-   * render leaves out the columns that are empty.
+   * render shows the table, with a button that passes the same arguments to save.
    * @template T
-   * @param {string} name of the file
+   * @param {string} name
    * @param {T[]} rows
-   * @param {Record<string, (row: T) => unknown>} columns by their headings; a cell may be {text, markup}
-   * @param {Record<string, string>} fileHeadings the headings that differ in the file, where scripts depend on them
+   * @param {Columns<T>} columns
+   * @param {Record<string, string>} fileHeadings
    */
   render(name, rows, columns, fileHeadings = {}) {
-    const headings = Object.keys(columns).filter((heading) => rows.some(columns[heading]));
-    /** @type {(row: T) => any[]} */
-    const cellsOf = (row) => headings.map((heading) => columns[heading](row) ?? '');
-    const textsOf = (/** @type {T} */ row) => cellsOf(row).map((cell) => String(cell.text ?? cell));
-    const header = headings.map((heading) => fileHeadings[heading] ?? heading);
-    this.#save = () => this.#download(`${name}.csv`, header, rows.map(textsOf));
+    const {headings, cellsOf} = layOut(rows, columns);
+    this.#saveShown = () => this.save(name, rows, columns, fileHeadings);
 
     const lines = rows.slice(this.#first, this.#first + mostRows).map((row) => html`
       <tr>${cellsOf(row).map((cell) => html`<td>${cell.markup ?? String(cell)}</td>`)}</tr>`);
@@ -96,12 +121,7 @@ export class Sheet {
         <button data-do="saveSheet" ${blockedIf(this.#isSaving)}>Download (CSV)</button>
         ${rows.length > mostRows && this.#parts(rows.length)}
       </p>
-      ${this.#failure && note({
-        key: 'file',
-        title: 'The file was saved without names and addresses. Try downloading it again.',
-        text: this.#failure.message,
-        refused: true,
-      })}
+      ${this.warning()}
       <table class="roll" data-key="sheet">
         <thead><tr>${headings.map((heading) => html`<th scope="col">${heading}</th>`)}</tr></thead>
         <tbody>${lines}</tbody>
@@ -117,6 +137,18 @@ export class Sheet {
           >Rows ${first + 1} to ${Math.min(first + mostRows, rows)} of ${rows}</option>`)}
       </select>`;
   }
+}
+
+/**
+ * layOut leaves out the columns that are empty.
+ * @template T
+ * @param {T[]} rows
+ * @param {Columns<T>} columns
+ * @returns {{headings: string[], cellsOf: (row: T) => any[]}}
+ */
+function layOut(rows, columns) {
+  const headings = Object.keys(columns).filter((heading) => rows.some(columns[heading]));
+  return {headings, cellsOf: (row) => headings.map((heading) => columns[heading](row) ?? '')};
 }
 
 /**
