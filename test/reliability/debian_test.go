@@ -23,29 +23,38 @@ import (
 
 // debianRoot returns a folder with a minimal Debian. It is made once, in DEMS_DEBIAN_ROOT or the user's cache.
 func debianRoot(t *testing.T) string {
+	root := cmp.Or(os.Getenv("DEMS_DEBIAN_ROOT"), inCache(t, "bookworm-postfix"))
+	bootstrapOnce(t, root, "--variant=minbase", "--dpkgopt=force-unsafe-io",
+		"--include=systemd,systemd-sysv,dbus,ca-certificates,curl,cron,rsync,rclone,openssh-server,sudo,tzdata",
+		// Postfix runs only where a test starts it.
+		"--include=postfix,sasl2-bin,libsasl2-modules",
+		`--essential-hook=echo postfix postfix/main_mailer_type select No configuration | chroot "$1" debconf-set-selections`,
+		`--customize-hook=chroot "$1" systemctl mask postfix saslauthd`)
+	return root
+}
+
+// inCache returns the path of name in the user's cache directory for DEMS.
+func inCache(t *testing.T, name string) string {
 	cache, err := os.UserCacheDir()
 	harness.MustSucceed(t, err)
-	root := cmp.Or(os.Getenv("DEMS_DEBIAN_ROOT"), filepath.Join(cache, "dems", "bookworm-postfix"))
+	return filepath.Join(cache, "dems", name)
+}
+
+// bootstrapOnce downloads Debian 12 into root, unless root exists. options are for mmdebstrap.
+func bootstrapOnce(t *testing.T, root string, options ...string) {
 	if _, err := os.Stat(root); err == nil {
-		return root
+		return
 	}
 
 	harness.MustSucceed(t, os.MkdirAll(filepath.Dir(root), 0o755))
 	unfinished, err := os.MkdirTemp(filepath.Dir(root), "unfinished-")
 	harness.MustSucceed(t, err)
-	output, err := exec.Command("mmdebstrap", "--variant=minbase", "--dpkgopt=force-unsafe-io",
-		"--include=systemd,systemd-sysv,dbus,ca-certificates,curl,cron,rsync,rclone,openssh-server,sudo,tzdata",
-		// Postfix runs only where a test starts it.
-		"--include=postfix,sasl2-bin,libsasl2-modules",
-		`--essential-hook=echo postfix postfix/main_mailer_type select No configuration | chroot "$1" debconf-set-selections`,
-		`--customize-hook=chroot "$1" systemctl mask postfix saslauthd`,
-		"bookworm", unfinished).CombinedOutput()
+	output, err := exec.Command("mmdebstrap", append(options, "bookworm", unfinished)...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("mmdebstrap into %s: %v\n%s", unfinished, err, output)
 	}
 	harness.MustSucceed(t, os.Chmod(unfinished, 0o755))
 	harness.MustSucceed(t, os.Rename(unfinished, root))
-	return root
 }
 
 // repeatInPrivateNetwork runs this test again, in a process whose network has only loopback. variable, as NAME=VALUE,

@@ -109,7 +109,12 @@ func (n *network) operator() *terminal {
 	return &terminal{t: n.t, environment: rootEnvironment(), shell: []string{"bash"}, prelude: prelude}
 }
 
-func (d *debian) address() string { return fmt.Sprint(subnet, d.number) }
+func (d *debian) address() string {
+	if d.number == 0 {
+		return "127.0.0.1"
+	}
+	return fmt.Sprint(subnet, d.number)
+}
 
 // inNetwork runs a script in the network namespace of d, but with the programs of the host, such as ip and nft.
 func (d *debian) inNetwork(script string) {

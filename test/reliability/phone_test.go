@@ -77,6 +77,17 @@ func (p phone) tap(name string) {
 	p.await(fmt.Sprintf("button[aria-label^=%q]:not([aria-disabled])", name), `(button) => { button.click(); return true; }`)
 }
 
+// tapText clicks the button or link whose text is text.
+func (p phone) tapText(text string) {
+	p.t.Helper()
+	p.await("body", fmt.Sprintf(`(body) => {
+		const controls = [...body.querySelectorAll(':is(a, button):not([aria-disabled], :disabled)')];
+		const control = controls.find((found) => found.checkVisibility() && found.innerText.trim() === %q);
+		control?.click();
+		return control !== undefined;
+	}`, text))
+}
+
 // submit types text into the field that matches selector, and presses Enter.
 func (p phone) submit(selector, text string) {
 	p.t.Helper()
