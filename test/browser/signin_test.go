@@ -81,6 +81,9 @@ func (p *identityProvider) authorize(w http.ResponseWriter, r *http.Request) {
 	if asked.Get("scope") != providerScope || asked.Get("audience") != "dems" {
 		p.t.Errorf("the console asks for the scope %q and the audience %q", asked.Get("scope"), asked.Get("audience"))
 	}
+	if asked.Get("nonce") == "" {
+		p.t.Errorf("the console sends no nonce, which Glewlwyd demands: %v", asked)
+	}
 
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -41,6 +41,7 @@ export async function beginSignIn(provider) {
     scope: provider.scope || 'openid',
     ...(provider.audience && {audience: provider.audience}),
     state,
+    nonce: crypto.randomUUID(), // some providers demand one; it comes back in the ID token, which the console ignores
     code_challenge: await challengeOf(verifier),
     code_challenge_method: 'S256',
   };
