@@ -1,4 +1,5 @@
-// The forms for guests who sign in by email. They are loaded only when a guest needs them.
+// What a guest's first visit doesn't need: the forms for signing in by email, and calendar files. See loadaccount.js.
 
+export {calendarEntry} from './visitor/calendar.js';
 export {Profile} from './visitor/profile.js';
 export {SignIn} from './visitor/signin.js';

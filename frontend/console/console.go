@@ -8,8 +8,8 @@
 //
 // console.js, who.js (signing in) and link.js (sign-in links) form the frame around the views. console.js creates a
 // Session and its views for each user. It loads staff.js, and with it the directories manager, door and operator, only
-// when they are needed. who.js does the same with account.js, the forms for guests who sign in by email.
-// visitor.css, staff.css and element.css list the style sheets.
+// when they are needed. loadaccount.js does the same with account.js, which has the forms for guests who sign in by
+// email, and calendar files. languages.js chooses the language. visitor.css, staff.css and element.css list the style sheets.
 //
 // # Conventions
 //
@@ -18,6 +18,8 @@
 //   - A view reads through Load (load.js), writes through Action (action.js), and shows their progress and errors with
 //     parts.js. Only the door's scans and lists, the operator's stream of votes and sample bookings, and the forms of
 //     account.js use the Api class directly.
+//   - Every text that a guest can see comes from a catalogue, through language.js. Staff pages use those in English,
+//     and have their own texts in the code.
 //   - Only ids.js parses IDs. dates.js works out when an event takes place, and seats.js counts seats.
 //   - Only passes.js displays ticket codes. search.js keeps a code that is scanned into a search field out of URLs,
 //     which end up in logs.

@@ -7,7 +7,10 @@ import {EventsView} from './visitor/events.js';
 import {Failure, asFailure} from './common/failure.js';
 import {listen} from './common/input.js';
 import {wishKey} from './visitor/intent.js';
+import {t} from './common/language.js';
+import {isLeavingForLanguage, languageSwitch, speak} from './languages.js';
 import {LinkView, takeEmailLink, takeToken} from './link.js';
+import {loadAccount} from './loadaccount.js';
 import {mark} from './mark.js';
 import {changed, html, render} from './common/markup.js';
 import {Notices} from './notices.js';
@@ -17,16 +20,19 @@ import {Session} from './common/session.js';
 import {device, doorsKey, tab} from './common/storage.js';
 import {forgetExpiredLinks} from './visitor/usedlinks.js';
 import visitorStyles from './visitor.css';
-import {WhoView} from './who.js';
+import {WhoView, staffExpired} from './who.js';
 
 const header = /** @type {HTMLElement} */ (document.getElementById('top'));
 const notices = /** @type {HTMLElement} */ (document.getElementById('notices'));
 const main = /** @type {HTMLElement} */ (document.getElementById('main'));
 
-const expired = 'Your session has expired or been revoked. Please sign in again.';
-
 /** hasOfflineDoor reports whether the door works on this device even if the server doesn't confirm the user. */
 const hasOfflineDoor = () => Boolean(device.get(doorsKey));
+
+if (isLeavingForLanguage()) {
+  await new Promise(() => {}); // the next page needs the address as it is, with any token in it
+}
+speak();
 
 /** @type {string | undefined} the token of a link, until the user has accepted or declined it */
 let offered = takeToken();
@@ -69,7 +75,7 @@ function placeholder(title) {
     },
     handlers: {},
     start: loadStaff,
-    render: () => loaded({}, 'this page', () => ''),
+    render: () => loaded({}, t('load.page'), () => ''),
   };
 }
 
@@ -91,7 +97,7 @@ class Frame {
   constructor(credentials, problem) {
     this.session = new Session(credentials, (failure) => this.#reject(failure));
     this.notices = new Notices(this.session);
-    this.#events = new EventsView(this.session);
+    this.#events = new EventsView(this.session, loadAccount);
 
     /** @type {Record<string, import('./common/types.js').View>} */
     this.views = {
@@ -118,10 +124,14 @@ class Frame {
     offered = takeToken() ?? offered;
     const name = offered ? 'who' : this.#route();
     if (name !== 'door' && this.session.api.ended.aborted) { // see #reject
-      enter(new Credentials(), expired);
+      enter(new Credentials(), this.#whyEnded());
       return;
     }
 
+    const isForStaff = this.session.role ? this.session.role !== 'customer' : !['events', 'who'].includes(name);
+    speak(isForStaff ? staff?.english : undefined);
+
+    /** @type {import('./common/types.js').View} */
     const view = offered ? this.#linkView(offered) : this.views[name];
     if (view !== this.shown) {
       this.#left.abort();
@@ -133,7 +143,7 @@ class Frame {
       view.start?.(this.#left.signal);
     }
 
-    document.title = `${view.title} · ${this.session.siteName || 'DEMS'}`;
+    document.title = `${view.subject ?? view.title} · ${this.session.siteName || 'DEMS'}`;
     render(header, this.#header());
     render(notices, this.notices.render());
     render(main, this.session.addressBook?.draw(view) ?? view.render());
@@ -142,7 +152,8 @@ class Frame {
   #addStaffViews() {
     // A manager who starts in the events view would otherwise need the network, or even a reload, in mid-sale.
     // A door uploads its scans whichever view is shown.
-    if (this.#tabs().includes('door') || this.session.role === 'shop') {
+    // All staff need the English catalogue.
+    if (this.#tabs().includes('door') || !['', 'customer'].includes(this.session.role)) {
       loadStaff();
     }
     if (staff && !this.#staffViews) {
@@ -196,8 +207,14 @@ class Frame {
       if (linkedEvent()) { // a guest who comes back after a month continues there
         tab.set(wishKey, location.hash);
       }
-      enter(new Credentials(), role || credentials.wereKept ? expired : failure.message);
+      enter(new Credentials(), role || credentials.wereKept ? this.#whyEnded() : failure.message);
     }
+  }
+
+  #whyEnded() {
+    const {role, credentials} = this.session;
+    const wasStaff = role ? role !== 'customer' : credentials.seemToBeOfStaff;
+    return wasStaff ? staffExpired : t('session.expired');
   }
 
   /** tabs returns the names of the views that the user may see. */
@@ -229,14 +246,16 @@ class Frame {
     const {user, role, identity, siteName, isAccount, ownName} = this.session;
     const nodes = this.#staffViews?.cluster.columns() ?? [];
     const nobody = html`<b>${this.views.who.title}</b>`;
-    const somebody = isAccount ? html`<b dir="auto">${ownName || 'Your account'}</b>` :
-      html`<b title="${user}">${user}</b> <span class="soft">${role}</span>`;
+    const roleName = role === 'customer' ? t('session.customer') : role;
+    const somebody = isAccount ? html`<b dir="auto">${ownName || t('session.account')}</b>` :
+      html`<b title="${user}">${user}</b> <span class="soft">${roleName}</span>`;
     const current = (/** @type {string} */ name) => this.views[name] === this.shown && html`aria-current="page"`;
     return html`
       ${siteName ? html`<a class="brand venue" href="#${this.#home()}"><bdi>${siteName}</bdi></a>` : html`
         <a class="brand" href="#${this.#home()}" aria-label="DEMS">${mark(nodes)} DEMS</a>`}
-      <nav aria-label="Main">${this.#tabs().map((name) => html`
+      <nav aria-label="${t('page.menu')}">${this.#tabs().map((name) => html`
         <a data-key="${name}" href="#${name}" ${current(name)}>${this.views[name].title}</a>`)}</nav>
+      ${languageSwitch()}
       ${identity.value && html`
         <a class="me" href="#who" ${current('who')}>
           ${role ? somebody : nobody}

@@ -6,7 +6,7 @@ import {HallCart} from './hallcart.js';
 import {HallMap} from './common/hallmap.js';
 import {HallReader} from './hallreader.js';
 import styles from './element.css';
-import {fill, hallWords} from './common/hallwords.js';
+import {elementWords, fill, hallWords} from './common/hallwords.js';
 import {eventOf, keyOf} from './common/keys.js';
 import {html, render} from './common/markup.js';
 import {TicketTypes} from './common/tickettypes.js';
@@ -20,6 +20,8 @@ const mostSeats = 100;
 
 /** expiryLag is for how many milliseconds a map may still show a hold that has expired. */
 const expiryLag = paces.map.interval + 2000;
+
+Object.assign(hallWords, elementWords);
 
 const defaultWords = {
   ...hallWords,

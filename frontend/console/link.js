@@ -5,12 +5,13 @@ import {moment} from './common/captions.js';
 import {Credentials, bearer} from './common/credentials.js';
 import {Failure, asFailure} from './common/failure.js';
 import {emailLinkKey} from './visitor/intent.js';
+import {t} from './common/language.js';
 import {Load, always} from './common/load.js';
 import {html} from './common/markup.js';
-import {loaded, note} from './common/parts.js';
+import {loaded, note, sentences} from './common/parts.js';
 import {tab} from './common/storage.js';
 import {noteUse, wasSignedOut} from './visitor/usedlinks.js';
-import {stayField} from './who.js';
+import {staffAdvice, stayField} from './who.js';
 
 const prefix = '#token=';
 
@@ -37,8 +38,6 @@ export function takeEmailLink() {
 
 /** LinkView says whom a link signs in, and asks first: anybody can send such a link. */
 export class LinkView {
-  title = 'Sign in';
-
   /** @type {import('./common/types.js').Handlers} */
   handlers = {
     accept: (form) => {
@@ -69,20 +68,30 @@ export class LinkView {
     });
   }
 
+  get title() {
+    return t('session.signIn');
+  }
+
   /** @param {AbortSignal} signal */
   start(signal) {
     this.identity.once(signal);
   }
 
+  get #userName() {
+    const {isAccount, ownName, user} = this.session;
+    return isAccount ? ownName || t('session.aGuest') : user;
+  }
+
   render() {
     const {identity, user} = this.session;
+    const offer = () => loaded(this.identity, t('load.link'), (named) => this.#offer(named));
     return html`
-      <h1>Sign in with a link</h1>
+      <h1>${t('link.heading')}</h1>
       <div class="ways">
         <div>
-          ${loaded(identity, 'the console', () => loaded(this.identity, 'the link', (named) => this.#offer(named)))}
+          ${loaded(identity, t('load.console'), offer)}
           <p data-key="decline">
-            <button data-do="decline">${user ? `Stay signed in as ${user}` : 'Continue without signing in'}</button>
+            <button data-do="decline">${user ? t('link.stayAs', {user: this.#userName}) : t('link.decline')}</button>
           </p>
         </div>
       </div>`;
@@ -91,11 +100,12 @@ export class LinkView {
   /** @param {import('./common/types.js').Identity | {refusal: string}} named */
   #offer(named) {
     if ('refusal' in named || !named.role) {
-      const text = 'refusal' in named ? 'It is incomplete, has expired or has been revoked. ' +
-        'Ask for a new one.' : 'You do not need a sign-in link for this site.';
+      const invalid = sentences(t('link.invalid'), this.credentials.seemToBeOfStaff && staffAdvice(this.session));
+      const text = 'refusal' in named ? invalid : t('link.needless');
       return html`
-        ${note({key: 'link', title: 'This sign-in link cannot be used.', text, refused: true})}
-        ${'refusal' in named && html`<details><summary>For staff</summary><p>${named.refusal}</p></details>`}`;
+        ${note({key: 'link', title: t('link.unusable'), text, refused: true})}
+        ${'refusal' in named && html`
+          <details><summary>${t('session.forStaff')}</summary><p>${named.refusal}</p></details>`}`;
     }
 
     const {user} = this.session;
@@ -103,11 +113,11 @@ export class LinkView {
     const replaces = user !== '' && user !== name;
     return html`
       <form class="opts" data-submit="accept" data-key="offer" data-user="${name}">
-        <h2>This link signs you in as ${name}, with the ${named.role} role.</h2>
-        ${named.expires && html`<p class="soft">It is valid until ${moment(named.expires)}.</p>`}
-        ${replaces && html`<p><b>This will sign you out as ${user}.</b></p>`}
-        ${(replaces || !this.session.credentials.stays) && stayField}
-        <p><button class="main" ${!replaces && html`autofocus`}>Sign in as ${name}</button></p>
+        <h2>${t(named.role === 'customer' ? 'link.asCustomer' : 'link.asStaff', {name, role: named.role})}</h2>
+        ${named.expires && html`<p class="soft">${t('link.validUntil', {time: moment(named.expires)})}</p>`}
+        ${replaces && html`<p><b>${t('link.replaces', {user: this.#userName})}</b></p>`}
+        ${(replaces || !this.session.credentials.stays) && stayField()}
+        <p><button class="main" ${!replaces && html`autofocus`}>${t('link.accept', {name})}</button></p>
       </form>`;
   }
 }

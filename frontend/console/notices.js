@@ -1,5 +1,6 @@
 // What a user has to know whatever view is shown: trouble with the servers, and a sign-in that ends soon.
 
+import {locale, t} from './common/language.js';
 import {Load} from './common/load.js';
 import {changed, html} from './common/markup.js';
 import {note} from './common/parts.js';
@@ -23,11 +24,11 @@ export class Notices {
 
   render() {
     const trouble = this.servers.value?.trouble;
-    const end = this.#endOfSignIn()?.toLocaleString('en-GB', {dateStyle: 'full', timeStyle: 'short'});
+    const end = this.#endOfSignIn()?.toLocaleString(locale(), {dateStyle: 'full', timeStyle: 'short'});
+    const advice = t(this.session.isAccount ? 'session.signInAgain' : 'session.askForLink');
     return html`
       ${trouble && note({key: 'trouble', title: trouble, text: '', refused: true})}
-      ${end && note({key: 'sign-in', title: `Your sign-in expires on ${end}.`, text:
-        'Ask for a new sign-in link before then.'})}`;
+      ${end && note({key: 'sign-in', title: t('session.expiresOn', {time: end}), text: advice})}`;
   }
 
   /** @returns {Date | undefined} when a sign-in ends that the user cannot renew, if that is within a week */

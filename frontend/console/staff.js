@@ -6,6 +6,7 @@ import {ClusterView} from './operator/cluster.js';
 import {DoorView} from './door/door.js';
 import {ImportView} from './manager/import.js';
 
+export {default as english} from '../../internal/language/catalogues/en.json';
 export {default as styles} from './staff.css';
 export {bookingForField} from './common/bookingfor.js';
 

@@ -1,5 +1,6 @@
 // The view in which people say who they are.
 
+import {isolated} from './common/bidi.js';
 import {howToBuy} from './common/buying.js';
 import {moment} from './common/captions.js';
 import {Credentials, bearer, signOuts} from './common/credentials.js';
@@ -7,8 +8,10 @@ import {asFailure} from './common/failure.js';
 import {completeUserID, patterns} from './common/ids.js';
 import {focusOn} from './common/input.js';
 import {emailLinkKey} from './visitor/intent.js';
+import {rich, t} from './common/language.js';
+import {loadAccount} from './loadaccount.js';
 import {changed, html} from './common/markup.js';
-import {choices, loaded, note, signOutQuestion} from './common/parts.js';
+import {choices, loaded, note, sentences, signOutQuestion} from './common/parts.js';
 import {beginSignIn} from './common/provider.js';
 import {tab} from './common/storage.js';
 import {endUsedLinks} from './visitor/usedlinks.js';
@@ -16,9 +19,22 @@ import {endUsedLinks} from './visitor/usedlinks.js';
 /** @type {Record<string, string>} default names for doors and shops, which have no short IDs */
 const sampleNames = {D: 'gate-1', S: 'webshop'};
 
+/** staffExpired stands in for the text of a problem, which depends on the ways in which staff can sign in. */
+export const staffExpired = 'staff expired';
+
 /** stayField is the choice to keep a token beyond the tab. */
-export const stayField = html`
-  <label class="row tick"><input type="checkbox" name="stay">Stay signed in on this device</label>`;
+export function stayField() {
+  return html`<label class="row tick"><input type="checkbox" name="stay">${t('session.stay')}</label>`;
+}
+
+/**
+ * staffAdvice says how staff sign in. The form for guests would give a manager a customer's account.
+ * @param {import('./common/session.js').Session} session
+ */
+export function staffAdvice({identity, hasEmailSignIn}) {
+  const way = t(identity.value?.signIns?.length ? 'session.staffByProvider' : 'session.staffByLink');
+  return sentences(way, hasEmailSignIn && t('session.emailIsForGuests'));
+}
 
 export class WhoView {
   /** @type {Record<string, string>} */
@@ -74,12 +90,12 @@ export class WhoView {
   /** title offers a choice of roles only where authentication is off. */
   get title() {
     if (this.session.isBelieved) {
-      return 'Choose a role';
+      return t('role.choose');
     }
     if (this.session.isAccount) {
-      return 'Your account';
+      return t('session.account');
     }
-    return this.session.role ? 'Your sign-in' : 'Sign in';
+    return t(this.session.role ? 'session.own' : 'session.signIn');
   }
 
   start() {
@@ -101,7 +117,7 @@ export class WhoView {
   #guestForm(name) {
     if (!this.#guestForms) {
       this.#loadGuestForms();
-      return html`<div data-key="loading">${loaded({}, 'the form', () => '')}</div>`;
+      return html`<div data-key="loading">${loaded({}, t('load.form'), () => '')}</div>`;
     }
 
     const link = tab.get(emailLinkKey);
@@ -118,9 +134,8 @@ export class WhoView {
     }
 
     this.#isLoadingGuestForms = true;
-    const forms = await import('./account.js').catch(() => undefined);
+    const forms = await loadAccount();
     if (!forms) {
-      dispatchEvent(new Event('filemissing')); // see recovery.js
       return;
     }
 
@@ -132,23 +147,32 @@ export class WhoView {
   }
 
   #signOutButton() {
-    return html`<p><button data-do="leave">Sign out</button></p>${this.#risks && signOutQuestion(this.#risks)}`;
+    return html`
+      <p><button data-do="leave">${t('session.signOut')}</button></p>
+      ${this.#risks && signOutQuestion(this.#risks)}`;
   }
 
   render() {
     const {identity, credentials, isBelieved, role, isAccount, isStranger, hasEmailSignIn} = this.session;
     const signsInByEmail = Boolean(tab.get(emailLinkKey)) || (hasEmailSignIn && !role);
-    const refusal = {key: 'problem', title: 'You are not signed in.', text: this.problem, refused: true};
+    const wasStaff = this.problem === staffExpired;
+    const isForStaff = wasStaff && !tab.get(emailLinkKey);
+    const text = wasStaff ? sentences(t('session.ended'), staffAdvice(this.session)) : this.problem;
+    const refusal = {key: 'problem', title: t('session.none'), text, refused: true};
+    const byEmail = () => isForStaff ? html`
+      <details data-key="guests"><summary>${t('session.forGuests')}</summary>${this.#guestForm('signIn')}</details>` :
+      this.#guestForm('signIn');
     return html`
       <h1>${identity.value ? this.title : 'DEMS'}</h1>
-      ${loaded(identity, 'the console', () => html`
+      ${loaded(identity, t('load.console'), () => html`
         ${this.problem && !role && note(refusal)}
-        ${(isStranger || isAccount) && html`<p class="back"><a href="#events">Back to the events</a></p>`}
+        ${(isStranger || isAccount) && html`<p class="back"><a href="#events">${t('page.backToEvents')}</a></p>`}
         <div class="ways">
           ${isBelieved && [this.#pick(), runCluster()]}
-          ${signsInByEmail ? this.#guestForm('signIn') : isAccount && this.#guestForm('profile')}
+          ${isForStaff && [this.#providers(t('session.forStaff')), pasteToken()]}
+          ${signsInByEmail ? byEmail() : isAccount && this.#guestForm('profile')}
           ${role && this.#known()}
-          ${!isBelieved && this.#waysWithToken()}
+          ${!isBelieved && !isForStaff && this.#waysWithToken()}
         </div>`)}
       ${identity.failure && !credentials.areEmpty && this.#signOutButton()}`;
   }
@@ -162,7 +186,7 @@ export class WhoView {
     if (/^[!-~]+$/.test(token)) {
       this.enter(new Credentials(bearer(token), undefined, stays));
     } else {
-      this.enter(new Credentials(), 'That token contains invalid characters. Copy it again.');
+      this.enter(new Credentials(), t('token.invalid'));
     }
   }
 
@@ -172,20 +196,23 @@ export class WhoView {
 
   #pick() {
     const {cities, registry, hasCatalogue} = this.session;
-    const laterRoles = {D: 'Scan tickets', S: 'Act as an online shop'};
-    const roles = {C: 'Book events', M: 'Manage a city', ...(hasCatalogue && laterRoles)};
+    const laterRoles = {D: t('role.door'), S: t('role.shop')};
+    const roles = {C: t('role.customer'), M: t('role.manager'), ...(hasCatalogue && laterRoles)};
     const sampleName = sampleNames[this.chosen.role];
-    const label = sampleName ? 'with the name' : `with the number${hasCatalogue ? ' or name' : ''}`;
+    const ofNumber = t(hasCatalogue ? 'role.withNumberOrName' : 'role.withNumber');
+    const label = sampleName ? t('role.withName') : ofNumber;
     const city = this.chosen.city || (Object.keys(cities).at(-1) ?? '');
-    return loaded(registry, 'the cities', () => html`
+    return loaded(registry, t('load.cities'), () => html`
       <form data-submit="pick" data-key="pick">
-        <h2>Try the console</h2>
-        <p class="soft">Development mode: no sign-in needed.</p>
+        <h2>${t('role.heading')}</h2>
+        <p class="soft">${t('role.development')}</p>
         <fieldset>
-          <legend>I want to</legend><span class="pick wide">${choices('role', roles, this.chosen.role, 'choose')}</span>
+          <legend>${t('role.wish')}</legend>
+          <span class="pick wide">${choices('role', roles, this.chosen.role, 'choose')}</span>
         </fieldset>
         <fieldset>
-          <legend>in</legend><span class="pick wide">${choices('city', cities, city, 'choose')}</span>
+          <legend>${t('role.city')}</legend>
+          <span class="pick wide">${choices('city', cities, city, 'choose')}</span>
         </fieldset>
         <div>
           <label class="lab" for="number">${label}</label>
@@ -193,12 +220,12 @@ export class WhoView {
             pattern="${hasCatalogue ? patterns.userName : '[0-9]{1,4}'}" required
             value="${sampleName ?? '0001'}" autocapitalize="off" spellcheck="false" aria-describedby="names">
           <p class="small soft" id="names">
-            ${!sampleName && 'A number can have up to four digits.'}
-            ${!sampleName && hasCatalogue && 'Anything else is treated as a custom ID, such as 48213, alice or TORC:7.'}
-            ${hasCatalogue && 'Names are case-sensitive.'}
+            ${!sampleName && t('role.digits')}
+            ${!sampleName && hasCatalogue && t('role.customID')}
+            ${hasCatalogue && t('role.caseSensitive')}
           </p>
         </div>
-        <p><button class="main">Continue</button></p>
+        <p><button class="main">${t('page.continue')}</button></p>
       </form>`);
   }
 
@@ -209,35 +236,37 @@ export class WhoView {
     const {isStranger, siteName, role, identity, hasEmailSignIn} = this.session;
     const isGuest = role ? role === 'customer' : isStranger || hasEmailSignIn || siteName !== '';
     if (!isGuest) {
-      return [pasteToken(), this.#providers('Or sign in')];
+      return [pasteToken(), this.#providers(t('provider.heading'))];
     }
 
     const byLink = !role && !hasEmailSignIn && html`
       <section>
-        <h2>Sign in with your link</h2>
-        <p>Open the sign-in link, or scan the QR code, that you got from <bdi>${siteName || 'the box office'}</bdi>.</p>
-        <p>You can’t create an account here. If you have no link, ask the box office to book for you.</p>
+        <h2>${t('link.yours')}</h2>
+        <p>${siteName ? t('link.fromSite', {site: isolated(siteName)}) : t('link.fromBoxOffice')}</p>
+        <p>${t('link.noAccounts')}</p>
         ${identity.value?.howToBuy && html`<p>${howToBuy(this.session)}</p>`}
       </section>`;
-    return [this.#providers('Sign in') || byLink, html`<details><summary>For staff</summary>${pasteToken()}</details>`];
+    const forStaff = html`<details><summary>${t('session.forStaff')}</summary>${pasteToken()}</details>`;
+    return [this.#providers(t(hasEmailSignIn ? 'provider.besideEmail' : 'session.signIn')) || byLink, forStaff];
   }
 
   /** @param {string} heading */
   #providers(heading) {
     const buttons = this.#signIns().map(({issuer}, index) => html`
-      <p><button data-do="signIn" value="${index}">Sign in with ${new URL(issuer).host}</button></p>`);
+      <p><button data-do="signIn" value="${index}">${t('provider.button', {host: new URL(issuer).host})}</button></p>`);
     return buttons.length > 0 && html`<section><h2>${heading}</h2>${buttons}</section>`;
   }
 
   #known() {
     const {user, identity, credentials, isAccount, ownName} = this.session;
     const expires = identity.value?.expires;
-    const until = expires && `Your sign-in is valid until ${moment(expires)}.`;
+    const until = expires && t('session.validUntil', {time: moment(expires)});
+    const name = html`<bdi>${isAccount ? ownName || t('session.aGuest') : user}</bdi>`;
     return html`
       <section>
-        <h2>You are signed in as <bdi>${isAccount ? ownName || 'a guest' : user}</bdi></h2>
+        <h2>${rich('session.signedInAs', {name})}</h2>
         <p class="soft">
-          ${credentials.areRenewable ? 'Your sign-in is renewed automatically while this page is open.' : until}
+          ${credentials.areRenewable ? t('session.renewed') : until}
         </p>
         <p class="soft">${credentials.whereKept}</p>
         ${this.#signOutButton()}
@@ -248,28 +277,24 @@ export class WhoView {
 function runCluster() {
   return html`
     <section>
-      <h2>Or explore the cluster</h2>
+      <h2>${t('role.explore')}</h2>
       <p class="soft">
-        Every node processes every request, and a majority must agree on the result. Make one node return wrong
-        results, and see what happens.
+        ${t('role.aboutCluster')}
       </p>
-      <p><a class="button" href="#cluster">Show the cluster</a></p>
+      <p><a class="button" href="#cluster">${t('role.showCluster')}</a></p>
     </section>`;
 }
 
 function pasteToken() {
   return html`
     <form data-submit="token">
-      <h2>Paste a token</h2>
-      <p class="soft">
-        Get a token from your organisation, or create one with <code>demsctl token</code>. If you have a sign-in link
-        or a QR code, open that instead.
-      </p>
+      <h2>${t('token.heading')}</h2>
+      <p class="soft">${rich('token.advice', {command: html`<code>demsctl token</code>`})}</p>
       <div>
-        <label class="lab" for="token">Token</label>
+        <label class="lab" for="token">${t('token.label')}</label>
         <textarea id="token" name="token" spellcheck="false" autocomplete="off" required></textarea>
       </div>
-      ${stayField}
-      <p><button class="main">Use this token</button></p>
+      ${stayField()}
+      <p><button class="main">${t('token.use')}</button></p>
     </form>`;
 }

@@ -14,11 +14,14 @@ import (
 	"dems/frontend/console"
 	"dems/frontend/internal/assets"
 	"dems/frontend/rest/internal/api"
+	"dems/internal/language"
 )
 
 // consoleFiles serves the console.
 type consoleFiles struct {
-	signIns func() []access.SignIn // the identity providers at which it signs people in
+	signIns   func() []access.SignIn // the identity providers at which it signs people in
+	languages language.List
+	pages     assets.Pages
 }
 
 // routes returns the routes of the console. They are for people, so openapi.json leaves them out.
@@ -69,7 +72,7 @@ func fileName(x *exchange) string {
 // sendFile makes the embedded file called name the response. All requests share the file's plain and compressed bytes,
 // so nothing is copied or compressed per request.
 func (c *consoleFiles) sendFile(x *exchange, name string) error {
-	file, found := assets.Find(name)
+	file, found := c.find(x, name)
 	if !found {
 		return &dems.Error{Code: dems.NotFound} // sent with no-store, because a front end of another version may have the file
 	}
@@ -105,6 +108,21 @@ func (c *consoleFiles) sendFile(x *exchange, name string) error {
 	x.output = slices.Clip(content())
 	allowSlowDownload(x, file)
 	return nil
+}
+
+// find is like assets.Find, but returns this site's own page, in the language that x prefers. The page's language switch
+// overrides the browser's preference with the parameter lang.
+func (c *consoleFiles) find(x *exchange, name string) (file *assets.File, found bool) {
+	if name != assets.Page {
+		return assets.Find(name)
+	}
+	if len(c.languages) == 1 {
+		return c.pages[c.languages[0]], true
+	}
+
+	x.header.Add("Vary", "Accept-Language")
+	preferences := x.query.Get("lang") + "," + x.request.Header.Get("Accept-Language")
+	return c.pages[c.languages.Choose(preferences)], true
 }
 
 // allowSlowDownload extends the write deadline for a large file, such as the door's QR decoder. A download can't be

@@ -127,3 +127,35 @@ func TestAcceptsGzip(t *testing.T) {
 		}
 	}
 }
+
+// TestPageHasSiteAndLanguage reads the page without running its scripts, as a link preview does.
+func TestPageHasSiteAndLanguage(t *testing.T) {
+	h := newRESTTest(new(restFake), func(c *Config) {
+		c.SiteName = "Arts & </title>[[catalogue]]"
+		c.Languages = []string{"fr", "en"}
+	})
+	tags := map[string]string{} // by language
+
+	for _, test := range []struct{ target, accepted, want string }{
+		{target: "/", want: "fr"},
+		{target: "/", accepted: "de, en-US;q=0.8", want: "en"},
+		{target: "/console/index.html", accepted: "en", want: "en"},
+		{target: "/?lang=fr", accepted: "en", want: "fr"},
+		{target: "/?lang=xx&code=1", accepted: "en", want: "en"},
+	} {
+		response := httptest.NewRecorder()
+		h.ServeHTTP(response, call{method: "GET", target: test.target, headers: []string{"Accept-Language", test.accepted}}.request())
+		for _, want := range []string{`<html lang="` + test.want + `">`, "<title>Arts &amp; &lt;/title&gt;[[catalogue]]</title>"} {
+			if !strings.Contains(response.Body.String(), want) {
+				t.Errorf("%+v: the page lacks %s", test, want)
+			}
+		}
+		if vary := response.Header()["Vary"]; !slices.Contains(vary, "Accept-Language") {
+			t.Errorf("%+v: Vary is %q, so a cache could mix the languages up", test, vary)
+		}
+		tags[test.want] = response.Header().Get("Etag")
+	}
+	if tags["fr"] == tags["en"] {
+		t.Errorf("both languages have the ETag %s", tags["fr"])
+	}
+}

@@ -67,8 +67,9 @@ func (x *exchange) read() (err error) {
 	if err := x.readBody(); err != nil {
 		return err
 	}
-	if x.route.health {
-		x.query = x.request.URL.Query() // uptime monitors add parameters of their own, to get past caches
+	if x.route.health || x.route.console {
+		// Uptime monitors add parameters of their own, to get past caches. Identity providers add some for the console's scripts.
+		x.query = x.request.URL.Query()
 		return nil
 	}
 	x.query, err = decodeQuery(x.request.URL.RawQuery, x.route.parameters, x.route.repeatable...)

@@ -19,6 +19,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/frontend/internal/assets"
 	"dems/frontend/internal/outbox"
 	"dems/frontend/rest/internal/accountlimits"
 	"dems/frontend/rest/internal/admission"
@@ -170,7 +171,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		backups:    &backups{cluster: c},
 		backupLog:  &backupLog{cluster: c},
 		monitoring: &monitoring{cluster: c, registry: config.Registry, deadline: config.Deadline},
-		console:    &consoleFiles{signIns: config.SignIns},
+		console:    &consoleFiles{signIns: config.SignIns, languages: languages, pages: assets.NewPages(config.SiteName, languages)},
 		watchers:   &watchers{cluster: c, verify: config.Verify, running: running},
 	}
 }
@@ -260,10 +261,6 @@ func (h *Handler) dispatch(x *exchange) error {
 		if isServed, err := x.route.join(x); isServed || err != nil {
 			return err
 		}
-	}
-	if x.route.console {
-		// The query is meant for the console's scripts, so it isn't checked.
-		x.request.URL.RawQuery = ""
 	}
 	if err := x.read(); err != nil {
 		return err

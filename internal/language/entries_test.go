@@ -137,11 +137,12 @@ func faultsOfTexts(translated, original entry) (faults []string) {
 	want := placeholdersIn(textsOf(original)[otherForm])
 	// A plural form can spell out its number, or do without it.
 	mayOmitCount := translated.forms != nil || original.forms != nil
-	isCount := func(name string) bool { return mayOmitCount && name == countName }
-	want = slices.DeleteFunc(want, isCount)
+	// An organiser's noun for a type has no known gender, so a language may have to say "event" instead.
+	isOptional := func(name string) bool { return mayOmitCount && name == countName || name == "type" }
+	want = slices.DeleteFunc(want, isOptional)
 
 	for _, text := range textsOf(translated) {
-		got := slices.DeleteFunc(placeholdersIn(text), isCount)
+		got := slices.DeleteFunc(placeholdersIn(text), isOptional)
 		switch {
 		case strings.TrimSpace(text) == "":
 			faults = append(faults, "has an empty text")

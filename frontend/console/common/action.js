@@ -2,6 +2,7 @@
 
 import {Failure, asFailure} from './failure.js';
 import {Journal} from './journal.js';
+import {t} from './language.js';
 import {changed} from './markup.js';
 import {requestedPause} from './polling.js';
 import {pause} from './time.js';
@@ -262,7 +263,7 @@ export class Action {
       done: async (answer) => {
         this.recovered = {memo, answer};
         await this.catchUp(memo);
-        return {title: 'Done.', text: `${what}.`};
+        return {title: t('outcome.done'), text: `${what}.`};
       },
       refused: () => this.catchUp(memo).then(() => false),
     };

@@ -4,6 +4,8 @@ import {Clock} from './clock.js';
 import {Connection} from './connection.js';
 import {zonesIn} from './ended.js';
 import {Failure} from './failure.js';
+import {isEnglish, locale, t} from './language.js';
+import {explain} from './reasons.js';
 import {deadline, either} from './time.js';
 
 /** root is the address of the front end. A proxy may serve it under any path. Scripts are in console/bundle/. */
@@ -126,7 +128,7 @@ export class Api {
     }
 
     if (response.headers.get('Content-Type')?.startsWith('text/html')) {
-      throw new Failure('The server returned a web page instead of a response from DEMS.');
+      throw new Failure(t('network.webPage'));
     }
 
     this.clock.learn(response.headers.get('Date'), sent);
@@ -181,23 +183,24 @@ export class Api {
   async #send(method, path, proof, {body, file, headers, signal, as}) {
     const isDownload = typeof as === 'function';
     const takesLong = isDownload || as === 'stream';
+    const language = {'Accept-Language': locale()}; // a sign-in message follows it
     try {
       return await connection.fetch(new URL(`.${path}`, root), {
         method,
-        headers: {...proof, ...headers, ...(body && {'Content-Type': 'application/json'})},
+        headers: {...proof, ...language, ...headers, ...(body && {'Content-Type': 'application/json'})},
         body: file ?? (body && JSON.stringify(body)),
         cache: 'no-store',
         signal: either(this.ended, signal, takesLong ? undefined : deadline(file && fileTimeout)),
       }, file !== undefined || isDownload);
     } catch {
-      throw new Failure('The server is not responding.');
+      throw new Failure(t('network.silent'));
     }
   }
 }
 
 /** @returns {never} */
 function incomplete() {
-  throw new Failure('The response from the server was incomplete.');
+  throw new Failure(t('network.incomplete'));
 }
 
 /** @param {Response} response */
@@ -238,7 +241,8 @@ async function failureOf(response) {
   const {status} = response;
   const problem = await response.json().catch(() => undefined);
   if (typeof problem?.code === 'string') {
-    return new Failure(problem.detail ?? `The server returned HTTP status ${status}.`, status, problem.code, problem);
+    const message = (isEnglish() && problem.detail) || explain(problem.code, status);
+    return new Failure(message, status, problem.code, problem);
   }
-  return new Failure(`A proxy between your browser and DEMS returned HTTP status ${status}.`, status);
+  return new Failure(t('network.proxy', {status}), status);
 }

@@ -1,4 +1,9 @@
-// Finding an event in a list that may have several pages.
+// Finding an event in the list of events, which may have several pages.
+
+import {dateOf} from './dates.js';
+import {Failure, asFailure} from './failure.js';
+import {cityOf, isOwn} from './ids.js';
+import {keyOf} from './words.js';
 
 /** searchPageSize is small, because a search usually finds one of the first events. */
 const searchPageSize = 100;
@@ -26,4 +31,19 @@ export async function findEvent(api, query, fits, signal) {
     next = page.next;
   } while (next);
   return undefined;
+}
+
+/**
+ * withRevision looks an event up, because a schedule has no revisions. It returns nothing if that fails.
+ * @param {import('./api.js').Api} api
+ * @param {import('./types.js').Captioned} event
+ */
+export async function withRevision(api, event) {
+  const {eventType, eventID} = event;
+  const day = dateOf(event);
+  const filter = isOwn(eventID) ? {eventID} : {city: cityOf(eventID), from: day, until: day}; // for any level
+
+  /** @type {EventPage | Failure} */
+  const page = await api.get('/v1/events', {eventType, ...filter, limit: 1000}).catch(asFailure);
+  return page instanceof Failure ? undefined : page.events.find((one) => keyOf(one) === keyOf(event));
 }

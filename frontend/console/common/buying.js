@@ -1,5 +1,6 @@
 // The words that tell a guest how to get tickets that they can't book in the console.
 
+import {t} from './language.js';
 import {firstLinkIn, hostOf, withLinks} from './links.js';
 import {html} from './markup.js';
 
@@ -11,7 +12,8 @@ import {html} from './markup.js';
  * @param {{description?: string}} event
  */
 export function howToBuy(session, {description = ''} = {}) {
-  return directions(firstLinkIn(description) || siteAdvice(session) || 'Sold at the box office', 'Buy online');
+  const words = firstLinkIn(description) || siteAdvice(session) || t('buying.soldAtBoxOffice');
+  return directions(words, t('buying.buyOnline'));
 }
 
 /**
@@ -19,7 +21,7 @@ export function howToBuy(session, {description = ''} = {}) {
  * @param {Session} session
  */
 export function howToBook(session) {
-  return directions(siteAdvice(session) || 'Book at the box office', 'Book online');
+  return directions(siteAdvice(session) || t('buying.bookAtBoxOffice'), t('buying.bookOnline'));
 }
 
 /** @param {Session} session */
@@ -34,6 +36,7 @@ function siteAdvice({identity}) {
  */
 function directions(words, label) {
   return firstLinkIn(words) === words ?
-    html`<a class="button outward" href="${words}">${label} <small>at ${hostOf(words)}</small></a>` :
+    html`<a class="button outward" href="${words}"
+      >${label} <small>${t('buying.at', {host: hostOf(words)})}</small></a>` :
     html`<bdi class="buying">${withLinks(words)}</bdi>`;
 }

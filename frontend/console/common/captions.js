@@ -3,8 +3,10 @@
 import {isolated} from './bidi.js';
 import {daysInFull, when} from './dates.js';
 import {cityOf, isOwn} from './ids.js';
+import {formatDate, t} from './language.js';
 import {withLinks} from './links.js';
 import {html} from './markup.js';
+import {timeOfDay} from './words.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
 /** @typedef {import('./types.js').Details} Details */
@@ -12,16 +14,17 @@ import {html} from './markup.js';
 /** shortDescription is how many characters of a description are shown without being collapsed. */
 const shortDescription = 160;
 
-const momentFormat = new Intl.DateTimeFormat('en-GB', {
+/** @type {Intl.DateTimeFormatOptions} */
+const momentStyle = {
   day: 'numeric', month: 'short', year: 'numeric', hour: '2-digit', minute: '2-digit', timeZoneName: 'short',
-});
+};
 
 /**
  * moment returns an instant in the browser's time zone: 10 May 2027, 14:05 CEST.
  * @param {string} time
  */
 export function moment(time) {
-  return momentFormat.format(new Date(time));
+  return formatDate(time, momentStyle);
 }
 
 /**
@@ -30,13 +33,16 @@ export function moment(time) {
  */
 export function duration(seconds) {
   const parts = /** @type {const} */ ([
-    [Math.floor(seconds / 86_400), 'd'],
-    [Math.floor(seconds / 3600) % 24, 'h'],
-    [Math.floor(seconds / 60) % 60, 'min'],
-    [Math.floor(seconds) % 60, 's'],
+    [Math.floor(seconds / 86_400), 'time.inDays'],
+    [Math.floor(seconds / 3600) % 24, 'time.inHours'],
+    [Math.floor(seconds / 60) % 60, 'time.inMinutes'],
+    [Math.floor(seconds) % 60, 'time.inSeconds'],
   ]);
   const first = parts.findIndex(([number]) => number > 0);
-  return first < 0 ? '0 s' : parts.slice(first, first + 2).map((part) => part.join(' ')).join(' ');
+  if (first < 0) {
+    return t('time.inSeconds', {number: 0});
+  }
+  return parts.slice(first, first + 2).map(([number, unit]) => t(unit, {number})).join(' ');
 }
 
 /**
@@ -95,12 +101,23 @@ export function isBilled({eventID, title, startTime}) {
 }
 
 /**
- * placeOf returns venue and city: Harbour Hall, Toronto.
+ * placeOf returns venue and city: Harbour Hall, Toronto. It doesn't repeat a city that is part of the venue's address.
  * @param {import('./session.js').Session} session
  * @param {Captioned} event
  */
-export function placeOf(session, {eventID, venue}) {
-  return session.withCity(isolated(venue), cityOf(eventID));
+export function placeOf(session, {eventID, venue = ''}) {
+  const city = wordsIn(session.cityName(cityOf(eventID)));
+  const [name, ...address] = venue.split(/[,(]/).map(wordsIn);
+  const hasCity = name.endsWith(city) || address.some((part) => part.startsWith(city));
+  return hasCity ? isolated(venue) : session.withCity(isolated(venue), cityOf(eventID));
+}
+
+/**
+ * wordsIn returns text without case, accents and punctuation, and with a space around each word.
+ * @param {string} text
+ */
+function wordsIn(text) {
+  return ` ${text} `.normalize('NFD').replace(/\p{M}/gu, '').replace(/[^\p{L}\p{N}]+/gu, ' ').toLowerCase();
 }
 
 /**
@@ -110,7 +127,8 @@ export function placeOf(session, {eventID, venue}) {
  */
 export function subjectOf(session, event) {
   const kind = isBilled(event) ? session.withCity('', cityOf(event.eventID)) : kindOf(session, event);
-  return [isolated(titleOf(event)), kind].filter(Boolean).join(', ');
+  const title = session.hidesIDs ? event.title : titleOf(event);
+  return [isolated(title), kind].filter(Boolean).join(', ');
 }
 
 /**
@@ -135,7 +153,8 @@ export function timeAndPlace(details) {
  * @param {Details} details
  */
 export function timesOf({startTime, endTime}) {
-  return startTime ? [startTime, endTime].filter(Boolean).join('–') : endTime && `until ${endTime}`;
+  const [start, end] = [startTime, endTime].map((time) => time && timeOfDay(time));
+  return start ? [start, end].filter(Boolean).join('–') : end && t('time.until', {time: end});
 }
 
 /**
@@ -164,8 +183,8 @@ export function caption(details) {
  * @param {{held?: number, waiting?: number}} event
  */
 export function demand({held, waiting}) {
-  const counts = Object.entries({held, waiting}).filter(([, number]) => number);
-  return counts.map(([word, number]) => `${number?.toLocaleString('en')} ${word}`).join(', ');
+  const counts = [held && t('event.held', {count: held}), waiting && t('event.waiting', {count: waiting})];
+  return counts.filter(Boolean).join(', ');
 }
 
 /**
@@ -188,14 +207,14 @@ export function salesAt({opens, closes}, now) {
  */
 export function salesWindow(details, now) {
   const {opens = '', closes = ''} = details;
-  const until = closes && ` until ${moment(closes)}`;
+  const times = {opens: opens && moment(opens), closes: closes && moment(closes)};
   switch (salesAt(details, now)) {
     case 'early':
-      return `On sale from ${moment(opens)}${until}.`;
+      return t(closes ? 'sales.fromUntil' : 'sales.from', times);
     case 'closed':
-      return `Sales closed on ${moment(closes)}.`;
+      return t('sales.closedOn', times);
     default:
-      return until ? `On sale${until}.` : opens && `On sale since ${moment(opens)}.`;
+      return closes ? t('sales.until', times) : opens && t('sales.since', times);
   }
 }
 
@@ -211,7 +230,7 @@ export function about(details, now) {
   const isLong = description.length > shortDescription || description.split('\n').length > 3;
   return (description || sales) && html`
     <div class="about" data-key="about">
-      ${isLong ? html`<details><summary>Description</summary>${text}</details>` : description && text}
+      ${isLong ? html`<details><summary>${t('event.description')}</summary>${text}</details>` : description && text}
       ${sales && html`<p class="soft">${sales}</p>`}
     </div>`;
 }

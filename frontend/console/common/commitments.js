@@ -3,10 +3,11 @@
 import {labelOf} from './captions.js';
 import {Failure, asFailure} from './failure.js';
 import {customerPath, orderPath} from './ids.js';
+import {t} from './language.js';
 import {changed, html} from './markup.js';
 import {note} from './parts.js';
 import {KnownTerms} from './terms.js';
-import {count, keyOf} from './words.js';
+import {keyOf, labelled} from './words.js';
 
 /** goneCodes mean that there was nothing left to end, for example because an earlier response was lost. */
 const goneCodes = ['not_waiting', 'not_held', 'not_booked', 'order_not_found'];
@@ -107,18 +108,18 @@ export class Commitments {
     });
     const ofHold = (/** @type {import('./types.js').Hold} */ hold) => {
       const path = hold.orderID ? `${orderPath(customer, hold.orderID)}?state=held` : `${root}/holds/${keyOf(hold)}`;
-      return this.#commitment(path, hold, hold.offer ? 'offered' : 'held');
+      return this.#commitment(path, hold, hold.offer ? 'erase.offered' : 'seats.held');
     };
 
     this.waits = [
-      ...waits.map((wait) => this.#commitment(`${root}/waits/${keyOf(wait)}`, wait, 'on the waiting list')),
+      ...waits.map((wait) => this.#commitment(`${root}/waits/${keyOf(wait)}`, wait, 'erase.waiting')),
       ...holds.filter(({offer}) => offer).map(ofHold),
     ];
     this.seats = [
       ...holds.filter(({offer}) => !offer).map(ofHold),
       ...cancellable.map((booking) => {
         const path = `${root}/bookings/${booking.eventID}?eventType=${booking.eventType}`;
-        return this.#commitment(path, booking, isPaid(booking) ? 'booked at a paid event' : 'booked');
+        return this.#commitment(path, booking, isPaid(booking) ? 'erase.paid' : 'erase.booked');
       }),
     ];
     this.hasOtherBookings = cancellable.length < upcoming.length;
@@ -127,10 +128,10 @@ export class Commitments {
   /**
    * @param {string} path
    * @param {import('./types.js').Captioned & import('./types.js').Party} event
-   * @param {string} state
+   * @param {TextKey} state
    */
   #commitment(path, event, state) {
-    return {path, label: `${labelOf(this.session, event)}: ${count(event.seats ?? 1, 'seat')} ${state}`};
+    return {path, label: labelled(labelOf(this.session, event), t(state, {count: event.seats ?? 1}))};
   }
 
   /** @returns {boolean} whether the user has accepted the offer of renderForErasure */
@@ -143,13 +144,13 @@ export class Commitments {
     return html`
       ${this.waits.length > 0 && html`
         <div data-key="waits">
-          <p>These waiting-list entries and offers are given up first:</p>
+          <p>${t('erase.waitsFirst')}</p>
           ${listOf(this.waits)}
         </div>`}
       ${this.seats.length > 0 && html`
         <div data-key="seats">
           <label class="row tick">
-            <input type="checkbox" id="cancelsSeats" ${this.busy && html`disabled`}>Also cancel these seats:
+            <input type="checkbox" id="cancelsSeats" ${this.busy && html`disabled`}>${t('erase.alsoCancel')}
           </label>
           ${listOf(this.seats)}
         </div>`}
@@ -162,15 +163,13 @@ export class Commitments {
 
   #otherBookings() {
     return this.hasOtherBookings && html`
-      <p data-key="others">${this.session.actsForOthers ? 'Bookings that are checked in are kept.' :
-        'To cancel a booking that is paid or checked in, contact the seller.'}</p>`;
+      <p data-key="others">${t(this.session.actsForOthers ? 'erase.checkedInKept' : 'erase.askSeller')}</p>`;
   }
 
   /** @param {string} title says what has not been done */
   renderProblem(title) {
     const problem = this.#problem;
-    const text = problem === 'changed' ? 'The bookings have just changed. Review the list, then try again.' :
-      `The bookings and waiting lists could not be read or changed. ${problem?.message} Please try again.`;
+    const text = problem === 'changed' ? t('erase.changed') : t('erase.failed', {reason: problem?.message});
     return Boolean(problem) && note({key: 'commitments', title, text, refused: true});
   }
 }

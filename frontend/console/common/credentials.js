@@ -2,6 +2,8 @@
 // keep it on the device.
 
 import {Failure, asFailure} from './failure.js';
+import {roleOf} from './ids.js';
+import {t} from './language.js';
 import {refresh} from './provider.js';
 import {device, tab} from './storage.js';
 
@@ -59,11 +61,22 @@ export class Credentials {
     return this.stays && device.get(deviceKey)?.Authorization !== this.headers.Authorization;
   }
 
+  /** seemToBeOfStaff reads a token of DEMS without checking it. It only selects the advice when that is rejected. */
+  get seemToBeOfStaff() {
+    try {
+      const [, claims] = this.headers.Authorization.split('.');
+      const {sub, role} = JSON.parse(atob(claims.replaceAll('-', '+').replaceAll('_', '/')));
+      return !this.areFromProvider && Boolean(role || roleOf(sub) !== 'customer');
+    } catch {
+      return false;
+    }
+  }
+
   get whereKept() {
     if (!this.#isStored) {
-      return 'This browser blocks site storage, so you will be signed out if you reload the page.';
+      return t('session.notStored');
     }
-    return this.stays ? 'You will stay signed in on this device.' : 'You are signed in until you close this tab.';
+    return t(this.stays ? 'session.onDevice' : 'session.inTab');
   }
 
   get areEmpty() {
@@ -129,8 +142,7 @@ export class Credentials {
       return this.headers;
     }
     if (this.areRenewable) {
-      throw new Failure('Could not renew your session, ' +
-        'because the sign-in service is not responding.', 503, 'unavailable');
+      throw new Failure(t('provider.notRenewed'), 503, 'unavailable');
     }
     return undefined;
   }

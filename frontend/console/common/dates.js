@@ -1,11 +1,18 @@
 // When an event is, as values and in words. These functions take the event, since only a short ID has a date.
 
 import {readShortID} from './ids.js';
-import {day, slots, today} from './words.js';
+import {formatDate, t} from './language.js';
+import {day, slotName, timeOfDay, today} from './words.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
 
 export const dayLength = 86_400_000;
+
+/** @type {Intl.DateTimeFormatOptions} */
+const fullDayStyle = {weekday: 'short', day: 'numeric', month: 'short', year: 'numeric', timeZone: 'UTC'};
+
+/** @type {Intl.DateTimeFormatOptions} */
+const longDayStyle = {dateStyle: 'full', timeZone: 'UTC'};
 
 /**
  * dateOf returns the first day. It is empty for an event of which only a custom ID is known.
@@ -137,7 +144,10 @@ export function hasSeveralDays(event) {
  */
 export function timeOf({eventID, startTime}) {
   const short = readShortID(eventID);
-  return startTime ?? (short ? slots[short.slot] : '');
+  if (startTime) {
+    return timeOfDay(startTime);
+  }
+  return short ? slotName(short.slot) : '';
 }
 
 /**
@@ -174,11 +184,19 @@ export function daysInFull(event) {
 }
 
 /**
+ * daysSpelledOut is daysInFull without abbreviations: Monday 10 May 2027.
+ * @param {Captioned} event
+ */
+export function daysSpelledOut(event) {
+  return phrase(event, (date) => formatDate(date, longDayStyle).replace(',', ''), event.startTime ? '' : timeOf(event));
+}
+
+/**
  * dayInFull returns a day with its year: Mon 10 May 2027.
  * @param {string} date
  */
 export function dayInFull(date) {
-  return `${day(date)} ${date.slice(0, 4)}`;
+  return formatDate(date, fullDayStyle).replace(',', '');
 }
 
 /**
@@ -189,7 +207,7 @@ export function dayInFull(date) {
 function phrase(event, name, time) {
   const date = dateOf(event);
   const start = [date && name(date), time].filter(Boolean).join(', ');
-  return hasSeveralDays(event) ? `${start} to ${name(lastDayOf(event))}` : start;
+  return hasSeveralDays(event) ? t('time.days', {first: start, last: name(lastDayOf(event))}) : start;
 }
 
 /**

@@ -2,6 +2,7 @@
 // host for all of its windows, and a stream in each window would leave none for bookings.
 
 import {Failure, asFailure} from './failure.js';
+import {t} from './language.js';
 
 /**
  * @typedef {{cluster: string, position: string}} Cursor A point in the history of one cluster. The position is a
@@ -69,10 +70,10 @@ async function readPage(api, query, signal) {
   const {headers, lines} = await api.ask('GET', `/v1/changes?${new URLSearchParams(query)}`, {signal, as: 'lines'});
   const position = headers.get('Dems-Bookmark') ?? headers.get('Dems-Position');
   if (!position) {
-    throw new Failure('A proxy between your browser and DEMS is removing the Dems-Position header.');
+    throw new Failure(t('network.noPosition'));
   }
   if (lines.length < Number(headers.get('Dems-Count'))) {
-    throw new Failure('Only part of the list of changes was received.');
+    throw new Failure(t('network.partial'));
   }
 
   const cursor = {cluster: headers.get('Dems-Cluster') ?? '', position};

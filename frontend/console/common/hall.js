@@ -3,6 +3,7 @@
 import {isolated} from './bidi.js';
 import {groupBy} from './groups.js';
 import {fill, hallWords} from './hallwords.js';
+import {t} from './language.js';
 
 /**
  * mostDrawn is the most seats that are all rendered as buttons. A larger hall is split into parts, which are shown one
@@ -233,7 +234,8 @@ export function placeWords(names = [], words = hallWords) {
  * @param {{places?: (string | undefined)[], split?: boolean}} party
  */
 export function seatingOf(party) {
-  return placeWords(party.places) + (party.split ? ' (not together)' : '');
+  const seats = placeWords(party.places);
+  return party.split ? t('seats.notTogether', {seats}) : seats;
 }
 
 /**

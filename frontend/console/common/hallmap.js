@@ -40,6 +40,7 @@ const states = ['free', 'chosen', 'yours', 'taken', 'blocked'];
 /** HallMap is a single tab stop. The arrow keys move within it. */
 export class HallMap {
   words = hallWords;
+  formatNumber = (/** @type {number} */ number) => number.toLocaleString('en');
   /** @type {Map<string, string>} a text for some categories, such as a price */
   labels = new Map();
   #zoom = new Zoom(() => this.#follow());
@@ -272,7 +273,7 @@ export class HallMap {
 
     const all = rows.flatMap(({places}) => places.map(use.stateOf));
     const [free, chosen] = ['free', 'chosen'].map((state) => all.filter((one) => one === state).length);
-    const room = fill(words.room, {free: free.toLocaleString('en'), all: all.length.toLocaleString('en')});
+    const room = fill(words.room, {free: this.formatNumber(free), all: this.formatNumber(all.length)});
     return html`
       <li>
         <button type="button" data-do="section" value="${index}">

@@ -1,6 +1,7 @@
-// The words of a map. A shop can replace each of them.
+// The words of a map.
 
-export const hallWords = {
+/** elementWords are those of <dems-hall>, which has no catalogue. A shop can replace each of them. */
+export const elementWords = {
   row: 'row',
   rows: 'rows {first} to {last}',
   place: 'seat',
@@ -27,6 +28,9 @@ export const hallWords = {
   lost: 'No longer available: {places}.',
   most: 'You can select at most {max}. To deselect a seat, click it again.',
 };
+
+/** hallWords are the words in use. The element fills them with elementWords, and the console from its catalogue. */
+export const hallWords = /** @type {typeof elementWords} */ ({});
 
 /**
  * fill puts values where a sentence has their names in braces.

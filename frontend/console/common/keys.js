@@ -6,6 +6,14 @@ export function keyOf(event) {
 }
 
 /**
+ * linkTo returns the fragment of the address of an event's page.
+ * @param {Record<string, any>} event
+ */
+export function linkTo(event) {
+  return `#events/${keyOf(event)}`;
+}
+
+/**
  * eventOf is the reverse of keyOf.
  * @param {string | undefined} key
  */

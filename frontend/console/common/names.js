@@ -1,6 +1,7 @@
 // Showing the name that a customer's ID stands for. Below level 10, customer.js turns a name into an ID.
 
 import {isOwn, nameIn} from './ids.js';
+import {t} from './language.js';
 
 export const walkIn = /^walk-in-[0-9a-v]{10}$/;
 
@@ -20,7 +21,7 @@ const shortestHashed = 61;
 export function guestName(id) {
   const own = isOwn(id) ? nameIn(id) : '';
   if (walkIn.test(own)) {
-    return 'Walk-in';
+    return t('ticket.walkIn');
   }
 
   const whole = own.length >= shortestHashed ? own.replace(hashed, '') : own;

@@ -1,6 +1,7 @@
 // The hall of an event, and which of its seats are taken.
 
 import {hallOf, statesIn} from './hall.js';
+import {t} from './language.js';
 import {Load} from './load.js';
 import {loaded} from './parts.js';
 import {keyOf} from './words.js';
@@ -52,7 +53,7 @@ export class Occupancy {
 
   /** @param {() => unknown} show is called once the hall is there */
   render(show) {
-    return loaded(this.places, 'the seats', () => loaded(this.plan, 'the seating plan', show));
+    return loaded(this.places, t('load.seats'), () => loaded(this.plan, t('load.plan'), show));
   }
 }
 

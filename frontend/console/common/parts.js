@@ -1,38 +1,20 @@
 // Markup that views share, above all the states of loads and actions in words.
 
 import {isPast} from './dates.js';
+import {t} from './language.js';
 import {html} from './markup.js';
+import {reasonFor} from './reasons.js';
+import {labelled} from './words.js';
 
 /** @typedef {import('./action.js').Action} Action */
 
 /**
- * reasons replace error details that are written for programmers, by error code.
- * @type {Record<string, string>}
+ * sentences joins those of parts that are not empty.
+ * @param {(string | false | undefined)[]} parts
  */
-const reasons = {
-  account_limit: 'You have reached the daily limit for bookings and ticket changes. Try again later, or ask the ' +
-    'organiser. You can still cancel.',
-  already_checked_in: 'A ticket in this booking has been checked in, so only a manager can change the booking.',
-  already_held: 'A seat is already on hold for this event. Book it or release it.',
-  already_waiting: 'You can join a waiting list only once. To ask for other seats, leave it and join again.',
-  command_failed: 'This request failed because of a bug in DEMS. Please tell the site administrator.',
-  event_full: 'There are no longer enough seats available. Choose fewer seats or different ones.',
-  in_order: 'These seats are part of an order. To exchange them, contact the seller.',
-  not_held: 'The seat is no longer on hold. The hold expired, or the seat was already booked or released.',
-  not_together: 'No row has that many seats together. Allow separate seats, select seats on the map, or choose fewer.',
-  not_waiting: 'This waiting-list entry no longer exists. It may have been given a seat, so check the bookings.',
-  order_not_found: 'This order no longer exists. It has expired or has already been cancelled.',
-  plan_in_use:
-    'An event is using this seating plan. Save your changes with a new ID, then select the new plan for the event.',
-  precondition_failed: 'Someone else has just changed or removed this event or order. Review it, then try again.',
-  sales_closed: 'This event is not on sale. Sales have either closed or not opened yet.',
-  seats_available: 'A seat has become available, so you can book it now instead of waiting.',
-  too_many_seats: 'That is more seats than one customer can have at this event or in one order. Choose fewer seats.',
-  unknown_category: 'The seat categories for this event have changed. Please choose again.',
-  unknown_ticket: 'This ticket no longer exists. It has already been cancelled or replaced.',
-  unknown_ticket_type: 'The ticket types for this event have changed. Please choose again.',
-  waitlist_full: 'The waiting list is full. Choose another event, or try again later.',
-};
+export function sentences(...parts) {
+  return parts.filter(Boolean).join(' ');
+}
 
 /**
  * note says what has happened, and offers ways to continue.
@@ -53,19 +35,19 @@ export function note({key, title, text, details, refused, blocks, buttons}) {
  * loaded shows the value of a load, or why there is none. A value that could not be refreshed is marked.
  * @template T
  * @param {{value?: T, failure?: import('./failure.js').Failure}} load
- * @param {string} what as in "the events"
+ * @param {string} what a noun with its article, as in "the events"
  * @param {(value: T) => unknown} show
  */
 export function loaded({value, failure}, what, show) {
   if (value === undefined && !failure) {
-    return html`<p class="soft loading" data-key="loading ${what}" role="status">Loading ${what}…</p>`;
+    return html`<p class="soft loading" data-key="loading ${what}" role="status">${t('load.loading', {what})}</p>`;
   }
 
   const isStale = value !== undefined;
   const warning = failure && note({
     key: `failed ${what}`,
-    title: failure.isOutage ? `Could not load ${what}.` : `The request for ${what} was rejected.`,
-    text: [failure.message, isStale && ' What you see may be out of date.', failure.isOutage && ' Retrying…'],
+    title: t(failure.isOutage ? 'load.failed' : 'load.rejected', {what}),
+    text: sentences(failure.message, isStale && t('load.stale'), failure.isOutage && t('load.retrying')),
     refused: true,
   });
   return html`${warning}${value !== undefined && show(value)}`;
@@ -77,31 +59,35 @@ export function loaded({value, failure}, what, show) {
  */
 export function outcome({state, order, failure, result, isLate, isMissing}) {
   const key = 'outcome';
-  const unknown = `${order?.what}: the outcome is unknown.`;
+  const unknown = t('outcome.unknown', {what: order?.what});
   const leave = (/** @type {boolean} */ takesFocus) => html`
-    <button class="quiet" data-key="dismiss" data-do="dismiss" ${takesFocus && html`autofocus`}>Dismiss</button>`;
+    <button class="quiet" data-key="dismiss" data-do="dismiss" ${takesFocus && html`autofocus`}
+      >${t('outcome.dismiss')}</button>`;
 
   switch (state) {
-    case 'sending':
-      return note({key, title: `${order?.what}.`, text: failure && `Not confirmed yet. ${failure.message} Retrying…`});
+    case 'sending': {
+      const text = failure && sentences(t('outcome.notYet'), failure.message, t('load.retrying'));
+      return note({key, title: `${order?.what}.`, text});
+    }
     case 'done':
       return note({key, ...result, buttons: isLate && leave(false)});
     case 'refused': {
-      const title = `The request ${failure?.isOutage ? 'failed' : 'was rejected'}. Nothing was changed.`;
-      const text = [isLate && `${order?.what}: `, reasons[failure?.code ?? ''] ?? failure?.message];
+      const title = t(failure?.isOutage ? 'outcome.failed' : 'outcome.rejected');
+      const reason = failure && reasonFor(failure);
+      const text = isLate ? labelled(order?.what, reason) : reason;
       return note({key, title, text, refused: true, buttons: leave(true)});
     }
     case 'unknown': {
-      const text = `${unknown} Retrying for up to 10 minutes. Other changes are blocked so that nothing is done twice.`;
-      return note({key, title: 'Waiting for confirmation.', text, blocks: true});
+      const text = sentences(unknown, t('outcome.retrying'));
+      return note({key, title: t('outcome.waiting'), text, blocks: true});
     }
     case 'unconfirmed': {
       const response = failure?.status ? failure.message : '';
-      const finding = isMissing ? 'DEMS has no such order at the moment.' : response;
-      const text = [unknown, finding, 'Other changes are blocked. Check whether it was done before you repeat it.'];
-      const buttons = html`<button data-key="unblock" data-do="unblockForm">Unblock the form</button>`;
-      const title = 'We could not confirm whether that worked.';
-      return note({key, title, text: text.join(' '), buttons, blocks: true});
+      const finding = isMissing ? t('outcome.noOrder') : response;
+      const text = sentences(unknown, finding, t('outcome.blocked'));
+      const buttons = html`<button data-key="unblock" data-do="unblockForm">${t('outcome.unblock')}</button>`;
+      const title = t('outcome.unconfirmed');
+      return note({key, title, text, buttons, blocks: true});
     }
     default:
       return html``;
@@ -113,7 +99,7 @@ export function outcome({state, order, failure, result, isLate, isMissing}) {
  * focus, so that a key that is pressed twice destroys nothing.
  * @param {{title: string, text: unknown, yes: string, no?: string, blocked: boolean}} parts
  */
-export function confirmation({title, text, yes, no = 'Go back', blocked}) {
+export function confirmation({title, text, yes, no = t('page.goBack'), blocked}) {
   const buttons = html`
     <button class="main" data-do="confirm" ${blockedIf(blocked)}>${yes}</button>
     <button class="quiet" data-do="keep" autofocus>${no}</button>`;
@@ -153,5 +139,5 @@ export function choices(name, options, checked, handler) {
  * @param {import('./types.js').Captioned} event
  */
 export function pastTag(event) {
-  return isPast(event) && html`<small class="tag">past</small>`;
+  return isPast(event) && html`<small class="tag">${t('event.past')}</small>`;
 }

@@ -2,10 +2,12 @@
 
 import {moment} from './captions.js';
 import {placeWords} from './hall.js';
+import {t} from './language.js';
 import {Load} from './load.js';
 import {html} from './markup.js';
 import {guestName} from './names.js';
 import {loaded} from './parts.js';
+import {seatCount} from './seats.js';
 import {summary} from './summary.js';
 
 /** codesAtOnce is the most that the REST interface draws in one request. */
@@ -67,7 +69,7 @@ export class Passes {
       return booking.tickets?.map((one) => this.#pass(booking.customerID ?? customer, booking, one));
     });
     return html`
-      ${this.pictures.failure && loaded(this.pictures, 'the QR codes', () => false)}
+      ${this.pictures.failure && loaded(this.pictures, t('load.qrCodes'), () => false)}
       <ul data-key="list">${passes}</ul>`;
   }
 
@@ -79,14 +81,15 @@ export class Passes {
   #pass(customer, booking, ticket) {
     const {tickets = []} = booking;
     const {code, category, orderID, checkedIn} = ticket;
-    const share = tickets.length > 1 ? `1 seat (${tickets.indexOf(ticket) + 1} of ${tickets.length})` : '1 seat';
+    const position = tickets.indexOf(ticket) + 1;
+    const share = tickets.length > 1 ? t('ticket.share', {position, total: tickets.length}) : seatCount(1);
     const label = this.session.ownName || this.session.addressBook?.labelOf(customer);
     const name = label || guestName(customer);
     const showsID = !label && !(name && customer.includes('_')); // nobody can read a name that is encoded in an ID
-    const ids = this.session.hidesIDs ? [] : [orderID && `order ${orderID}`, showsID && customer];
-    const numbers = [`Ticket ${ticket.ticket}`, ...ids];
+    const ids = this.session.hidesIDs ? [] : [orderID && t('order.named', {id: orderID}), showsID && customer];
+    const numbers = [t('ticket.number', {number: String(ticket.ticket)}), ...ids];
     const rows = this.pictures.value?.[code];
-    const substitute = this.pictures.failure ? 'Door staff can type in the code below.' : 'Loading the QR code…';
+    const substitute = t(this.pictures.failure ? 'ticket.typeCode' : 'ticket.loadingCode');
 
     return html`
       <li class="pass" data-key="${ticket.ticket}">
@@ -96,7 +99,7 @@ export class Passes {
           ${ticket.ticketType && html`<p class="claim where"><b><bdi>${ticket.ticketType}</bdi></b></p>`}
           ${ticket.place && html`<p class="claim where">${placeWords([ticket.place])}</p>`}
           <p class="claim">${[share, this.session.halls.labelOf(booking, category)].filter(Boolean).join(', ')}</p>
-          ${checkedIn && html`<p class="claim">Checked in ${moment(checkedIn)}</p>`}
+          ${checkedIn && html`<p class="claim">${t('ticket.checkedIn', {time: moment(checkedIn)})}</p>`}
           <p class="id">${numbers.filter(Boolean).join(', ')}</p>
           ${this.buttons?.(booking, ticket)}
         </div>
@@ -120,8 +123,8 @@ function picture(rows, {ticket}) {
   });
 
   return html`
-    <svg class="qr" viewBox="0 0 ${side} ${side}" role="img" aria-label="QR code for ticket ${ticket}"
-      shape-rendering="crispEdges">
+    <svg class="qr" viewBox="0 0 ${side} ${side}" role="img" shape-rendering="crispEdges"
+      aria-label="${t('ticket.qrCode', {number: String(ticket)})}">
       <rect width="${side}" height="${side}" fill="#fff"/><path d="${runs.join('')}" fill="#000"/>
     </svg>`;
 }

@@ -5,6 +5,7 @@ import {placeWords} from './hall.js';
 import {HallMap} from './hallmap.js';
 import {fill, hallWords} from './hallwords.js';
 import {focusOn} from './input.js';
+import {formatNumber, t} from './language.js';
 import {changed, html} from './markup.js';
 import {Occupancy} from './occupancy.js';
 import {note} from './parts.js';
@@ -40,6 +41,7 @@ export class Picks {
     this.buyer = buyer;
     this.occupancy = new Occupancy(session, buyer.event);
     this.map = new HallMap(() => this.occupancy.hall, (place) => this.#toggle(place));
+    this.map.formatNumber = formatNumber;
     this.types = new TicketTypes(() => buyer.event()?.ticketTypes);
     this.quantities = new Quantities(this.types.offered);
 
@@ -214,14 +216,13 @@ export class Picks {
     const mayPress = (/** @type {import('./hallmap.js').State} */ state) => Boolean(this.usher) || this.#isOpen(state);
 
     const words = this.map.describe(this.#choice.parties);
-    const advice = this.areMade ? 'Select different seats.' : 'Select seats on the map, ' +
-      'or select none to get the best available.';
+    const advice = t(this.areMade ? 'chooser.selectOthers' : 'chooser.selectOnMap');
     return html`
       ${this.occupancy.render(() => this.map.render({stateOf, mayPress}))}
       ${lost.length > 0 && note({
         key: 'lost',
         title: fill(hallWords.lost, {places: placeWords(lost)}),
-        text: words && 'Any other seats that you selected are still selected, but not booked yet.',
+        text: words && t('chooser.othersKept'),
         refused: true,
       })}
       <p class="row picks" data-key="picks">
@@ -229,11 +230,14 @@ export class Picks {
           ${words ? html`<b>${words}.</b>` : advice}
           ${wasTooMany && fill(hallWords.most, {max: this.buyer.most()})}
         </span>
-        ${this.areMade && html`<button type="button" class="quiet" data-do="clearPicks">Clear selection</button>`}
+        ${this.areMade && html`
+          <button type="button" class="quiet" data-do="clearPicks">${t('chooser.clear')}</button>`}
       </p>`;
   }
 }
 
 /** apartField is the checkbox that allows the best available seats not to be adjacent. */
-export const apartField = html`
-  <label class="row tick" data-key="apart"><input type="checkbox" name="apart">Allow separate seats if needed</label>`;
+export function apartField() {
+  return html`
+    <label class="row tick" data-key="apart"><input type="checkbox" name="apart">${t('chooser.apart')}</label>`;
+}

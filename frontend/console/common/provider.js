@@ -1,6 +1,7 @@
 // Tokens from an identity provider: authorization code with PKCE, and refresh tokens.
 
 import {Failure} from './failure.js';
+import {t} from './language.js';
 import {tab} from './storage.js';
 import {deadline} from './time.js';
 
@@ -23,14 +24,14 @@ const pendingKey = 'dems-sign-in';
  */
 export async function beginSignIn(provider) {
   if (!isSecureContext) {
-    throw new Failure('This sign-in method works only on pages that are served over HTTPS.');
+    throw new Failure(t('provider.insecure'));
   }
 
   const state = crypto.randomUUID();
   const verifier = crypto.randomUUID() + crypto.randomUUID();
   const back = location.origin + location.pathname;
   if (!tab.set(pendingKey, {provider, state, verifier, back})) {
-    throw new Failure('Your browser is blocking the storage needed to sign in. Allow cookies for this site.');
+    throw new Failure(t('provider.noStorage'));
   }
 
   const address = new URL(provider.authorize);
@@ -68,11 +69,11 @@ export async function finishSignIn() {
 
   history.replaceState(null, '', location.pathname);
   if (!pending.provider || answer.get('state') !== pending.state) {
-    throw new Failure('That sign-in was not started in this tab. Please sign in again.');
+    throw new Failure(t('provider.otherTab'));
   }
   const code = answer.get('code');
   if (!code) {
-    throw new Failure(answer.get('error_description') ?? 'The sign-in service did not sign you in.');
+    throw new Failure(answer.get('error_description') ?? t('provider.refused'));
   }
 
   return askForGrant(pending.provider, {
@@ -101,7 +102,7 @@ async function askForGrant(provider, parameters) {
   const response = await fetch(provider.token, {method: 'POST', body, signal: deadline()}).catch(() => undefined);
   const given = await response?.json().catch(() => undefined);
   if (!given?.access_token) {
-    throw new Failure(given?.error_description ?? 'The sign-in service did not return a token.', response?.status);
+    throw new Failure(given?.error_description ?? t('provider.noToken'), response?.status);
   }
 
   return {

@@ -4,11 +4,12 @@ import {isolated} from './bidi.js';
 import {groupBy} from './groups.js';
 import {placeWords} from './hall.js';
 import {hallWords} from './hallwords.js';
+import {t} from './language.js';
 import {html} from './markup.js';
 import {blockedIf} from './parts.js';
-import {seatsIn} from './seats.js';
+import {seatCount, seatsIn} from './seats.js';
 import {typeChoices} from './tickettypes.js';
-import {count} from './words.js';
+import {labelled} from './words.js';
 
 /** @typedef {import('./types.js').Party} Party */
 /** @typedef {{category: string, type: string | null}} Kind A ticket type in a category. Either may be none. */
@@ -105,9 +106,9 @@ export class Quantities {
   obstacle(categories = ['']) {
     const kinds = categories.flatMap((category) => this.#kindsIn(category));
     if (!kinds.every((kind) => isCount(this.#textOf(kind)))) {
-      return `Enter whole numbers from 0 to ${mostSeats}.`;
+      return t('quantity.invalid', {most: mostSeats});
     }
-    return kinds.some((kind) => this.#seatsOf(kind) > 0) ? '' : 'Choose at least one seat.';
+    return kinds.some((kind) => this.#seatsOf(kind) > 0) ? '' : t('quantity.none');
   }
 
   /**
@@ -126,23 +127,24 @@ export class Quantities {
     const small = remark && html` <span class="small soft">${remark}</span>`;
 
     const rows = kinds.map((kind, index) => {
-      const label = hasTypes ? kind.type ?? hallWords.noType : name || 'Seats';
+      const label = hasTypes ? kind.type ?? hallWords.noType : name || t('quantity.seats');
       const fullName = hasTypes && name ? `${label}, ${name}` : label;
       const fieldID = index === 0 ? id : `${id}-${index}`;
       const seats = this.#seatsOf(kind);
 
       // The arrow keys do what the buttons do, so Tab goes from field to field.
       const step = (/** @type {number} */ by, /** @type {string} */ sign, /** @type {string} */ words) => html`
-        <button type="button" tabindex="-1" data-do="${handler}" value="${by}" aria-label="${words}: ${fullName}"
+        <button type="button" tabindex="-1" data-do="${handler}" value="${by}"
+          aria-label="${labelled(words, fullName)}"
           ${blockedIf(seats + by < 0 || seats + by > mostSeats)}>${sign}</button>`;
       return html`
         <p class="quantity" data-key="${keyOf(kind)}">
           <label for="${fieldID}"><bdi>${label}</bdi>${!hasTypes && small}</label>
-          ${step(-1, '−', 'One fewer')}
+          ${step(-1, '−', t('quantity.fewer'))}
           <input id="${fieldID}" name="seats" type="number" inputmode="numeric" min="0" max="${mostSeats}"
             value="${this.#textOf(kind)}" data-category="${category}" data-type="${kind.type}" data-input="${handler}"
             aria-label="${fullName}" ${index === 0 && takesFocus && html`autofocus`}>
-          ${step(1, '+', 'One more')}
+          ${step(1, '+', t('quantity.more'))}
         </p>`;
     });
 
@@ -177,12 +179,14 @@ export function total(parties, nameOf) {
   const lines = parties.map(({seats = 1, category, places, ticketTypes}) => {
     const groups = groupBy(ticketTypes?.some(Boolean) ? ticketTypes : [], (type) => type ?? '');
     const types = groups.map((same) => `${same.length} × ${isolated(same[0] ?? hallWords.noType)}`);
-    const what = types.join(', ') || (parties.length > 1 ? count(seats, 'seat') : '');
-    const where = [category && isolated(nameOf(category)), places && placeWords(places)].filter(Boolean).join(': ');
+    const what = types.join(', ') || (parties.length > 1 ? seatCount(seats) : '');
+    const name = category && isolated(nameOf(category));
+    const numbers = places && placeWords(places);
+    const where = name && numbers ? labelled(name, numbers) : name || numbers;
     return what && where ? `${what} (${where})` : what || where;
   }).filter(Boolean);
 
   return html`
     <span class="total" data-key="total" role="status">${parties.length > 0 && html`
-      <b>Total: ${count(seatsIn(parties), 'seat')}.</b> ${lines.join('; ')}`}</span>`;
+      <b>${t('quantity.total', {count: seatsIn(parties)})}</b> ${lines.join('; ')}`}</span>`;
 }

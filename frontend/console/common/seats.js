@@ -3,6 +3,7 @@
 import {isolated} from './bidi.js';
 import {groupBy} from './groups.js';
 import {legible} from './hall.js';
+import {t} from './language.js';
 import {count} from './words.js';
 
 /** @typedef {import('./types.js').Event} Event */
@@ -14,13 +15,21 @@ export function seatsIn(parties) {
 }
 
 /**
+ * seatCount returns a number of seats in words: 2 seats.
+ * @param {number} seats
+ */
+export function seatCount(seats) {
+  return t('seats.count', {count: seats});
+}
+
+/**
  * partyOf describes some seats: 2 seats, stalls, 2 × Child, order 1042. One plain seat needs no words.
  * @param {Party} party
  */
 export function partyOf(party) {
   const {seats = 1, category, orderID} = party;
-  const parts = [seats > 1 && count(seats, 'seat'), legible(category), typeWords(party), orderID && `order ${orderID}`];
-  return parts.filter(Boolean).join(', ');
+  const order = orderID && t('order.named', {id: orderID});
+  return [seats > 1 && seatCount(seats), legible(category), typeWords(party), order].filter(Boolean).join(', ');
 }
 
 /**

@@ -6,6 +6,7 @@ import {hasEnded} from './ended.js';
 import {Failure, asFailure} from './failure.js';
 import {Halls} from './halls.js';
 import {cityOf, customerPath, roleOf} from './ids.js';
+import {t} from './language.js';
 import {Load, always} from './load.js';
 import {paces, poll} from './polling.js';
 import {tab} from './storage.js';
@@ -25,6 +26,13 @@ const viewsKey = 'dems-views';
 
 /** defaultLimit is the monthly limit of every cluster below level 3. */
 const defaultLimit = 3;
+
+/** @type {Record<string, {label: TextKey, plural: TextKey}>} the words for each of defaultTypes */
+const builtInTypes = {
+  conference: {label: 'type.conference', plural: 'filter.conferences'},
+  seminar: {label: 'type.seminar', plural: 'filter.seminars'},
+  tradeshow: {label: 'type.tradeshow', plural: 'filter.tradeshows'},
+};
 
 /**
  * Session is one user at the console. Views are made for a session and dropped with it, and its requests end with it.
@@ -197,14 +205,31 @@ export class Session {
 
   /** @returns {[string, string][]} the names and labels of the types, in the cluster's order */
   get types() {
-    const named = this.namedTypes.value?.types;
-    return named?.map(({eventType}) => [eventType, this.typeLabel(eventType)]) ?? Object.entries(defaultTypes);
+    const names = this.namedTypes.value?.types.map(({eventType}) => eventType) ?? Object.keys(defaultTypes);
+    return names.map((name) => [name, this.typeLabel(name)]);
   }
 
   /** @param {string} name */
   typeLabel(name) {
+    return this.#ownLabel(name) ?? t(builtInTypes[name].label);
+  }
+
+  /**
+   * typePlural names all events of a type. Only the plurals of the built-in labels are known.
+   * @param {string} name
+   */
+  typePlural(name) {
+    return this.#ownLabel(name) ?? t(builtInTypes[name].plural);
+  }
+
+  /**
+   * ownLabel returns the organiser's word for a type, which is never translated, or nothing for a built-in label.
+   * @param {string} name
+   */
+  #ownLabel(name) {
     const label = this.namedTypes.value?.types.find(({eventType}) => eventType === name)?.label;
-    return label || (Object.hasOwn(defaultTypes, name) ? defaultTypes[name] : name);
+    const isBuiltIn = Object.hasOwn(defaultTypes, name) && (!label || label === defaultTypes[name]);
+    return isBuiltIn ? undefined : label || name;
   }
 
   /**
@@ -271,6 +296,14 @@ export class Session {
   /** @returns {boolean} whether the user is a member of the public, to whom IDs mean nothing */
   get hidesIDs() {
     return this.isAccount || (this.isStranger && this.hasEmailSignIn);
+  }
+
+  /**
+   * showsIDOf reports whether the user needs the ID of an event. A customer does only if it has no title.
+   * @param {import('./types.js').Captioned} event
+   */
+  showsIDOf({title}) {
+    return this.isStaff || !(title || this.hidesIDs);
   }
 
   /** @returns {boolean} whether the user may see events */

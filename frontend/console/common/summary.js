@@ -22,5 +22,5 @@ export function summary(session, event) {
   return html`
     <p><b>${daysInFull(event)}</b> ${pastTag(event)}</p>
     ${caption(event)}
-    <p>${kindOf(session, event)} ${!session.hidesIDs && html`<span class="id">${event.eventID}</span>`}</p>`;
+    <p>${kindOf(session, event)} ${session.showsIDOf(event) && html`<span class="id">${event.eventID}</span>`}</p>`;
 }

@@ -3,6 +3,7 @@
 /**
  * @typedef {object} View A page of the console. It is made for one session, and holds all of its own state.
  * @property {string} title
+ * @property {string} [subject] replaces the title in the browser's tab
  * @property {(signal: AbortSignal) => void} [start] keeps the view up to date until the signal aborts
  * @property {() => import('./markup.js').Markup} render
  * @property {Handlers} handlers

@@ -3,22 +3,32 @@
 // @ts-nocheck
 /* eslint-disable */
 
+import {formatDate, t} from './language.js';
+
 /** @type {Record<string, string>} the labels of the types that every cluster has; Session.types has all */
 export const defaultTypes = {conference: 'Conference', seminar: 'Seminar', tradeshow: 'Trade show'};
 export const slots = ['morning', 'afternoon', 'evening'];
 
-const dayFormat = new Intl.DateTimeFormat('en-GB', {weekday: 'short', day: 'numeric', month: 'short', timeZone: 'UTC'});
-const monthFormat = new Intl.DateTimeFormat('en-GB', {month: 'long', year: 'numeric', timeZone: 'UTC'});
+const dayStyle = {weekday: 'short', day: 'numeric', month: 'short', timeZone: 'UTC'};
+const monthStyle = {month: 'long', year: 'numeric', timeZone: 'UTC'};
+const timeStyle = {timeStyle: 'short', timeZone: 'UTC'};
 const listFormat = new Intl.ListFormat('en-GB');
 
 export {eventOf, keyOf} from './keys.js'; // <dems-hall> needs nothing else from here
 
-export const day = (date) => dayFormat.format(new Date(date)).replace(',', ''); // Mon 10 May
-export const monthName = (month) => monthFormat.format(new Date(month)); // May 2027
+export const day = (date) => formatDate(date, dayStyle).replace(',', ''); // Mon 10 May
+export const monthName = (month) => formatDate(month, monthStyle); // May 2027
+export const slotName = (slot) => t(['slot.morning', 'slot.afternoon', 'slot.evening'][slot]); // evening
+export const labelled = (label, subject) => t('page.labelled', {label, subject}); // Book: Hamlet
 export const count = (number, word) => `${number.toLocaleString('en')} ${word}${number === 1 ? '' : 's'}`; // 2 seats
 export const list = (words) => listFormat.format(words); // n1, n2 and n3
 export const clock = (time) => new Date(time).toTimeString().slice(0, 8); // 14:05:00, where the page is looked at
 export const today = () => new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString().slice(0, 10); // there, too
+
+/** timeOfDay returns a time such as 19:30 as the language writes it. Words such as "evening" stay as they are. */
+export function timeOfDay(time) {
+  return /^\d\d:\d\d$/.test(time) ? formatDate(`2000-01-01T${time}Z`, timeStyle) : time;
+}
 
 /** monthOffset returns the month that many months later. */
 export function monthOffset(month, months) {

@@ -341,7 +341,7 @@ export class CounterPanel {
     return html`
       <form class="fields" data-key="sale" data-submit="sell">
         <fieldset class="opts counted" data-key="counted" ${this.picks.areMade && html`disabled`}>
-          ${hasOrder && rows}${event.plan && apartField}
+          ${hasOrder && rows}${event.plan && apartField()}
         </fieldset>
         ${event.plan && html`<div data-key="map">${this.picks.render()}${this.reseating.render()}</div>`}
         ${this.picks.types.render(parties, this.picks.map)}

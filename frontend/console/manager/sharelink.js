@@ -1,8 +1,8 @@
 // The link to an event's page, which a manager passes on to guests.
 
 import {focusOn} from '../common/input.js';
+import {linkTo} from '../common/keys.js';
 import {html} from '../common/markup.js';
-import {keyOf} from '../common/words.js';
 
 export class ShareLink {
   /** #outcome says what the last click did. */
@@ -14,7 +14,7 @@ export class ShareLink {
   /** @param {import('../common/types.js').EventKey} event */
   constructor(event) {
     // The query is left out, because it belongs to the manager's own visit.
-    this.address = `${location.origin}${location.pathname}#events/${keyOf(event)}`;
+    this.address = `${location.origin}${location.pathname}${linkTo(event)}`;
   }
 
   async #copy() {

@@ -1,7 +1,7 @@
 // The words by which a guest chooses among the accounts of one address.
 
 import {moment} from '../common/captions.js';
-import {count} from '../common/words.js';
+import {t} from '../common/language.js';
 
 /** @typedef {{customerID: string, name?: string, city?: string, updatedAt?: string, bookings?: number}} Account */
 
@@ -14,10 +14,10 @@ export function accountLabels(session, accounts) {
   const labels = accounts.map(({name, city, updatedAt, bookings}) => {
     const facts = [
       city && !session.hasOneCity && session.cityName(city),
-      bookings !== undefined && count(bookings, 'booking'),
-      updatedAt && `updated ${moment(updatedAt)}`,
+      bookings !== undefined && t('signIn.bookings', {count: bookings}),
+      updatedAt && t('signIn.updated', {time: moment(updatedAt)}),
     ];
-    return {name: name || 'Guest without a name', facts: facts.filter(Boolean).join(', ')};
+    return {name: name || t('signIn.nameless'), facts: facts.filter(Boolean).join(', ')};
   });
 
   // All labels get a number, because a name can look like another one with its number.

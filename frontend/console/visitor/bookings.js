@@ -1,19 +1,27 @@
 // The bookings of a customer.
 
 import {isPast} from '../common/dates.js';
+import {isLinked} from './eventlink.js';
 import {groupBy} from '../common/groups.js';
 import {seatingOf} from '../common/hall.js';
+import {t} from '../common/language.js';
 import {allowance} from './limit.js';
 import {html} from '../common/markup.js';
 import {whoIs} from '../common/names.js';
 import {isOfConsole} from './order.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
-import {merged} from '../common/seats.js';
+import {merged, seatCount} from '../common/seats.js';
 import {summary} from '../common/summary.js';
-import {count, keyOf} from '../common/words.js';
+import {keyOf, labelled} from '../common/words.js';
 
 /** @typedef {import('./events.js').EventsView} EventsView */
 /** @typedef {import('../common/types.js').Booking} Booking */
+
+/** @type {Record<string, {button: TextKey, label: TextKey}>} by the name of the handler */
+const changeWords = {
+  swap: {button: 'booking.swap', label: 'booking.swapEvent'},
+  cancel: {button: 'booking.cancel', label: 'booking.cancelEvent'},
+};
 
 /** @param {EventsView} view */
 export function bookingsOf(view) {
@@ -21,19 +29,32 @@ export function bookingsOf(view) {
   return html`
     <section class="bookings" data-key="bookings">
       <div class="head">
-        <h2 tabindex="-1">${bookingFor ? `Bookings for ${whoIs(bookingFor)}` : 'Your bookings'}</h2>
+        <h2 tabindex="-1">${bookingFor ? `Bookings for ${whoIs(bookingFor)}` : t('booking.heading')}</h2>
         <span class="soft">${schedule.value?.bookings.length}</span>
       </div>
-      ${loaded(schedule, 'the bookings', ({bookings}) => {
+      ${loaded(schedule, t('load.bookings'), ({bookings}) => {
         const coming = bookings.filter((booking) => !isPast(booking));
         const past = bookings.filter(isPast);
         const ticketed = coming.filter(({tickets}) => tickets);
         return html`
           ${ticketed.length > 1 && html`
-            <p class="all" data-key="all"><button data-do="tickets">Show all tickets</button></p>`}
+            <p class="all" data-key="all"><button data-do="tickets">${t('booking.showAll')}</button></p>`}
           ${allowance(session, customer, listing, [...bookings, ...claims.holds])}
           <ul class="tickets">${[...coming, ...past].map((booking) => entry(view, booking))}</ul>`;
       })}
+    </section>`;
+}
+
+/**
+ * bookingAt is bookingsOf for the page of one event.
+ * @param {EventsView} view
+ * @param {Booking} booking
+ */
+export function bookingAt(view, booking) {
+  return html`
+    <section class="bookings" data-key="bookings">
+      <h2>${view.bookingFor ? `Booking for ${whoIs(view.bookingFor)}` : t('booking.confirmed')}</h2>
+      <ul>${entry(view, booking)}</ul>
     </section>`;
 }
 
@@ -48,7 +69,7 @@ function entry(view, booking) {
 
   return html`
     <li class="ticket ${isPicked && 'picked'} ${isPast(booking) && 'past'}" data-key="${key}">
-      ${summary(view.session, booking)}
+      ${!isLinked(booking) && summary(view.session, booking)}
       ${booking.tickets && seatLines(view, booking)}
       ${isGiven ? question(view, booking) : buttons(view, booking)}
     </li>`;
@@ -66,12 +87,12 @@ function seatLines({session}, booking) {
   const groups = groupBy(named, ({orderID = '', category = ''}) => `${orderID} ${category}`);
   const parties = groups.map((group) => {
     const words = session.halls.partyOf(booking, merged(group, () => '')[0]);
-    return group.length === 1 && tickets.length > 1 ? ['1 seat', words].filter(Boolean).join(', ') : words;
+    return group.length === 1 && tickets.length > 1 ? [seatCount(1), words].filter(Boolean).join(', ') : words;
   });
 
   const places = seatingOf({places: tickets.map(({place}) => place), split: session.halls.isSplit(booking)});
   const inside = tickets.filter(({checkedIn}) => checkedIn).length;
-  const checkIns = inside > 0 && (inside === tickets.length ? 'Checked in' : `${inside} checked in`);
+  const checkIns = inside > 0 && t(inside === tickets.length ? 'booking.allInside' : 'booking.someInside', {inside});
   return [...parties, places, checkIns].filter(Boolean).map((line) => html`<p class="claim">${line}</p>`);
 }
 
@@ -82,16 +103,15 @@ function seatLines({session}, booking) {
 function question(view, booking) {
   const {seats = 1} = booking;
   const blocked = blockedIf(view.action.busy);
-  const them = seats === 1 ? 'it' : 'them';
   return note({
     key: 'give',
-    title: seats === 1 ? 'Cancel this booking?' : `Cancel all ${count(seats, 'seat')}?`,
-    text: `Someone else will be able to book ${seats === 1 ? 'the seat' : 'the seats'} immediately.`,
+    title: t('booking.askCancel', {count: seats}),
+    text: t('booking.cancelWarning', {count: seats}),
     buttons: html`
-      <button class="main" data-do="give" ${blocked}>Yes, cancel ${them}</button>
+      <button class="main" data-do="give" ${blocked}>${t('booking.yesCancel', {count: seats})}</button>
       ${seats > 1 && html`
-        <button data-do="tickets" value="${keyOf(booking)}" ${blocked}>Cancel just one ticket</button>`}
-      <button class="quiet" data-do="keep" autofocus ${blocked}>Keep ${them}</button>`,
+        <button data-do="tickets" value="${keyOf(booking)}" ${blocked}>${t('booking.cancelOne')}</button>`}
+      <button class="quiet" data-do="keep" autofocus ${blocked}>${t('booking.keep', {count: seats})}</button>`,
   });
 }
 
@@ -104,19 +124,19 @@ function buttons(view, booking) {
   const label = view.label(booking);
   const {offered, why} = changesOf(view, booking);
 
-  const changes = offered.map((words) => html`
-    <button class="quiet" data-key="${words}" data-do="${words.toLowerCase()}" value="${key}"
-      aria-label="${words} ${label}" ${blockedIf(view.action.busy)}>${words}</button>`);
+  const changes = offered.map((name) => html`
+    <button class="quiet" data-key="${name}" data-do="${name}" value="${key}" ${blockedIf(view.action.busy)}
+      aria-label="${t(changeWords[name].label, {event: label})}">${t(changeWords[name].button)}</button>`);
   const toCalendar = view.session.hasBoxOffice && !isPast(booking) && html`
-    <button class="quiet" data-do="calendar" value="${key}" aria-label="Add to calendar: ${label}"
-      >Add to calendar</button>`;
-  const show = booking.tickets?.length === 1 ? 'Show the ticket' : 'Show the tickets';
+    <button class="quiet" data-do="calendar" value="${key}" aria-label="${labelled(t('booking.toCalendar'), label)}"
+      >${t('booking.toCalendar')}</button>`;
+  const show = t('booking.show', {count: booking.tickets?.length ?? 0});
   const toTickets = booking.tickets && html`
-    <button class="quiet show" data-key="tickets" data-do="tickets" value="${key}" aria-label="${show}: ${label}"
-      >${show}</button>`;
+    <button class="${isLinked(booking) ? 'main' : 'quiet'} show" data-key="tickets" data-do="tickets" value="${key}"
+      aria-label="${labelled(show, label)}">${show}</button>`;
   const toMore = view.mayAddTo(booking) && html`
-    <button class="quiet" data-key="more" data-do="more" value="${key}" aria-label="Add a seat to ${label}"
-      ${blockedIf(view.action.busy)}>Add a seat</button>`;
+    <button class="quiet" data-key="more" data-do="more" value="${key}" ${blockedIf(view.action.busy)}
+      aria-label="${t('booking.addSeatTo', {event: label})}">${t('booking.addSeat')}</button>`;
 
   return html`
     ${why && html`<p class="small soft" data-key="why">${why}</p>`}
@@ -133,16 +153,16 @@ function buttons(view, booking) {
 function changesOf(view, booking) {
   const {tickets = []} = booking;
   if (tickets.some(({checkedIn}) => checkedIn) && view.session.role !== 'manager') {
-    return {offered: [], why: 'After check-in, only a manager can change this booking.'};
+    return {offered: [], why: t('booking.locked')};
   }
   if (view.needsShop(booking)) {
-    return {offered: [], why: 'To change or cancel this booking, contact the seller.'};
+    return {offered: [], why: t('booking.askSeller')};
   }
-  if (tickets.some(isOfConsole)) {
-    return {offered: ['Cancel']};
+  if (tickets.some(isOfConsole) || isLinked(booking)) { // an event's page lists nothing to swap to
+    return {offered: ['cancel']};
   }
   if (tickets.some(({orderID}) => orderID)) {
-    return {offered: ['Cancel'], why: 'These seats are part of an order. To exchange them, contact the seller.'};
+    return {offered: ['cancel'], why: t('error.inOrder')};
   }
-  return {offered: ['Swap', 'Cancel']};
+  return {offered: ['swap', 'cancel']};
 }

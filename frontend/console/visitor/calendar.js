@@ -1,9 +1,8 @@
 // A booking as a file for calendars.
 
 import {dateOf, dayLength, localEndOf, timeOf} from '../common/dates.js';
-import {Failure, asFailure} from '../common/failure.js';
-import {cityOf, isOwn} from '../common/ids.js';
-import {keyOf} from '../common/words.js';
+import {t} from '../common/language.js';
+import {sentences} from '../common/parts.js';
 import {isToSummer, shiftsOf} from './zones.js';
 
 /** lineBytes is the most that a line of iCalendar may have. */
@@ -15,31 +14,23 @@ const maxSequence = 2 ** 31 - 1;
 /** @typedef {import('../common/types.js').Captioned} Captioned */
 
 /**
- * withRevision looks an event up, because a schedule has no revisions. It returns nothing if that fails.
- * @param {import('../common/api.js').Api} api
- * @param {Captioned} event
- */
-export async function withRevision(api, event) {
-  const {eventType, eventID} = event;
-  const day = dateOf(event);
-  const filter = isOwn(eventID) ? {eventID} : {city: cityOf(eventID), from: day, until: day}; // for any level
-
-  /** @type {import('../common/types.js').EventPage | Failure} */
-  const page = await api.get('/v1/events', {eventType, ...filter, limit: 1000}).catch(asFailure);
-  return page instanceof Failure ? undefined : page.events.find((one) => keyOf(one) === keyOf(event));
-}
-
-/**
  * calendarEntry returns a booking as iCalendar (RFC 5545). Its UID and SEQUENCE are those of demsctl schedule --ics, so
  * a calendar that gets both has one entry, with the later times.
  * @param {Captioned & {revision?: number}} booking
- * @param {{customer: string, kind: string, zone?: string, now: number, hasOneEnd: boolean}} about kind stands in for
- *   a title
+ * @param {object} about
+ * @param {string} about.customer
+ * @param {string} about.kind stands in for a title
+ * @param {string} about.bookedFor the name or ID that the reader knows the customer by, if any
+ * @param {string} [about.zone]
+ * @param {number} about.now
+ * @param {boolean} about.hasOneEnd
  */
-export function calendarEntry(booking, {customer, kind, zone, now, hasOneEnd}) {
+export function calendarEntry(booking, {customer, kind, bookedFor, zone, now, hasOneEnd}) {
   const {eventType, eventID, title, venue, startTime} = booking;
-  const slot = !startTime && timeOf(booking) ? `, in the ${timeOf(booking)}` : '';
-  const description = `${kind}${slot}, booked for ${customer}. ${eventID}`;
+  const description = sentences(
+    bookedFor ? t('calendar.bookedFor', {name: bookedFor}) : t('calendar.booked'),
+    !startTime && timeOf(booking) && t('calendar.slot', {slot: timeOf(booking)}),
+  );
   const lines = [
     'BEGIN:VCALENDAR',
     'VERSION:2.0',

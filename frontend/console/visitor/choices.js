@@ -1,15 +1,17 @@
 // The buttons in an event's row. If the user can't do anything, the row shows the reason instead.
 
 import {howToBook, howToBuy} from '../common/buying.js';
+import {isLinked} from './eventlink.js';
+import {t} from '../common/language.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
-import {fits, roomsOf} from '../common/seats.js';
-import {count, keyOf} from '../common/words.js';
+import {fits, roomsOf, seatCount} from '../common/seats.js';
+import {keyOf, labelled} from '../common/words.js';
 
 /** @typedef {import('./events.js').EventsView} EventsView */
 /** @typedef {import('../common/types.js').Listed} Listed */
 
-const askAboutWaiting = html`<span class="buying">Ask the box office about the waiting list</span>`;
+const askAboutWaiting = () => html`<span class="buying">${t('wait.askBoxOffice')}</span>`;
 
 /**
  * @param {EventsView} view
@@ -22,12 +24,12 @@ export function choicesFor(view, event) {
   }
   if (order.seatsOf(event) > 0 && !view.swapping) {
     const hasRoom = order.roomFor(event) > 0 && fits(event, 1) && !view.needsShop(event);
-    return options(
-      button(view, event, 'takeOut', 'Remove', hasRoom), hasRoom && button(view, event, 'collect', 'Add more'));
+    const addMore = hasRoom && button(view, event, 'collect', 'order.addMore');
+    return options(button(view, event, 'takeOut', 'order.remove', hasRoom), addMore);
   }
   if (view.bookingOf(event)) {
-    const yours = html`<span class="yours">${view.bookingFor ? 'Booked' : 'Yours'}</span>`;
-    return view.mayAddTo(event) ? options(yours, button(view, event, 'book', 'Add a seat')) : yours;
+    const yours = html`<span class="yours">${view.bookingFor ? 'Booked' : t('booking.yours')}</span>`;
+    return view.mayAddTo(event) ? options(yours, button(view, event, 'book', 'booking.addSeat')) : yours;
   }
   if (claims.waitOn(event)) {
     return options(claims.leaveButton(event, 'row'));
@@ -41,14 +43,15 @@ export function choicesFor(view, event) {
 
   const hasSeat = Boolean(hold) || fits(event, view.seatsWanted);
   if (!hasSeat && view.forbidsHolding(event)) {
-    return options(askAboutWaiting);
+    return options(askAboutWaiting());
   }
   if (session.isStranger) {
     return forStranger(view, event, hasSeat);
   }
   if (!hasSeat) {
-    const next = button(view, event, 'next', 'Next available');
-    return view.mayWaitFor(event) ? options(claims.joinButton(event), next) : next;
+    const mayWait = view.mayWaitFor(event);
+    const next = button(view, event, 'next', 'event.next', mayWait && isLinked(event));
+    return mayWait ? options(claims.joinButton(event), next) : next;
   }
   if (view.needsShop(event)) {
     // One category may have too few free seats for a whole party, so the waiting list is offered too.
@@ -65,25 +68,27 @@ export function choicesFor(view, event) {
  */
 function waysToBook(view, event) {
   if (view.swapping) {
-    return button(view, event, 'book', 'Swap to this');
+    return button(view, event, 'book', 'event.swapTo');
   }
   const hold = view.claims.holdOn(event);
   if (hold && view.claims.types.areNeeded(hold)) {
-    return options(button(view, event, 'book', 'Choose ticket types'));
+    return options(button(view, event, 'book', 'event.chooseTypes'));
   }
   if (hold || !view.session.hasCatalogue) {
-    return button(view, event, 'book', 'Book');
+    return button(view, event, 'book', 'event.book');
   }
   if (view.order.isFull) {
-    return shut('The order is full');
+    return shut(t('order.full'));
   }
   if (view.chooser.isNeeded(event)) {
-    return options(button(view, event, 'book', 'Choose seats'));
+    return options(button(view, event, 'book', 'event.chooseSeats'));
   }
 
   const {isOpen} = view.order;
-  const collect = button(view, event, 'collect', 'Add to order', !isOpen);
-  return options(collect, !isOpen && button(view, event, 'book', 'Book'));
+  // An event's page is about one event, and a member of the public gains nothing by collecting single seats.
+  const offersOrder = isOpen || !(isLinked(event) || view.session.hidesIDs);
+  const collect = offersOrder && button(view, event, 'collect', 'order.add', !isOpen);
+  return options(collect, !isOpen && button(view, event, 'book', 'event.book'));
 }
 
 /**
@@ -97,16 +102,16 @@ function forStranger(view, event, hasSeat) {
     return view.mayWaitFor(event) && options(view.claims.joinButton(event));
   }
   if (session.hasEmailSignIn && !event.paid) {
-    return options(button(view, event, 'book', 'Book'));
+    return options(button(view, event, 'book', 'event.book'));
   }
   if (!hasSeat) {
     return view.mayWaitFor(event) && options(session.hasOpenSignIn ?
-      button(view, event, 'signIn', 'Sign in to join the waiting list') : askAboutWaiting);
+      button(view, event, 'signIn', 'wait.signInFirst') : askAboutWaiting());
   }
   if (event.paid) {
     return options(howToBuy(session, event));
   }
-  return options(session.hasOpenSignIn ? button(view, event, 'signIn', 'Sign in to book') : howToBook(session));
+  return options(session.hasOpenSignIn ? button(view, event, 'signIn', 'event.signInFirst') : howToBook(session));
 }
 
 /**
@@ -118,25 +123,26 @@ function forStranger(view, event, hasSeat) {
 function obstacleTo(view, event, hold) {
   const {seatsPerCustomer = 1} = event;
   if (hold?.orderID) {
-    return 'In an order';
+    return t('event.inOrder');
   }
   if (view.seatsWanted > seatsPerCustomer) {
-    return `Limit of ${count(seatsPerCustomer, 'seat')} per customer`;
+    return t('event.seatLimit', {seats: seatCount(seatsPerCustomer)});
   }
-  const closed = view.session.hasEnded(event) ? 'Ended' : 'Sales closed';
-  return !hold && {early: 'Not on sale yet', closed, open: ''}[view.salesOf(event)];
+  const closed = t(view.session.hasEnded(event) ? 'event.ended' : 'sales.closed');
+  return !hold && {early: t('sales.early'), closed, open: ''}[view.salesOf(event)];
 }
 
 /**
  * @param {EventsView} view
  * @param {Listed} event
  * @param {string} name the name of the button's handler
- * @param {string} words
+ * @param {TextKey} key
  */
-function button(view, event, name, words, isQuiet = false) {
+function button(view, event, name, key, isQuiet = false) {
+  const words = t(key);
   return html`
     <button ${isQuiet && html`class="quiet"`} data-do="${name}" value="${keyOf(event)}" ${blockedIf(view.action.busy)}
-      aria-label="${words}: ${view.label(event)}">${words}</button>`;
+      aria-label="${labelled(words, view.label(event))}">${words}</button>`;
 }
 
 /** @param {unknown[]} parts */

@@ -1,13 +1,15 @@
 // The choice of a category and a quantity, or of seats on the map, and of ticket types, for events that have them.
 
 import {howToBuy} from '../common/buying.js';
+import {linkedEvent} from './eventlink.js';
 import {focusOn} from '../common/input.js';
+import {t} from '../common/language.js';
 import {html} from '../common/markup.js';
-import {blockedIf} from '../common/parts.js';
+import {blockedIf, sentences} from '../common/parts.js';
 import {Picks, apartField} from '../common/picks.js';
 import {total} from '../common/quantities.js';
-import {aSeat, freeByCategory, seatsIn} from '../common/seats.js';
-import {count, keyOf} from '../common/words.js';
+import {freeByCategory, seatCount, seatsIn} from '../common/seats.js';
+import {keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
 
@@ -167,7 +169,7 @@ export class Chooser {
     }
     const most = this.view.order.roomFor(event);
     const isTooMany = this.#party(event).seats > most;
-    return this.picks.quantities.obstacle() || (isTooMany ? `You can choose up to ${count(most, 'seat')}.` : '');
+    return this.picks.quantities.obstacle() || (isTooMany ? t('chooser.tooMany', {count: most}) : '');
   }
 
   /**
@@ -208,9 +210,9 @@ export class Chooser {
     const capacity = capacityOf(event, category);
     if (seats <= capacity) {
       const couldSit = this.#isApart || this.picks.couldSitTogether({seats, category});
-      return `Not enough seats are available${couldSit ? '' : ', and no row has that many together'}.`;
+      return t(couldSit ? 'chooser.tooFew' : 'chooser.noRow');
     }
-    return `This ${capacity < event.capacity ? 'category' : 'event'} has only ${count(capacity, 'seat')} in total.`;
+    return t(capacity < event.capacity ? 'chooser.smallCategory' : 'chooser.smallEvent', {seats: seatCount(capacity)});
   }
 
   render() {
@@ -222,33 +224,33 @@ export class Chooser {
     const next = this.#next(event);
     const {areMade, parties, types} = this.picks;
     const party = this.#party(event);
-    const seats = aSeat(seatsIn(areMade ? parties : [party]));
+    const seats = {count: seatsIn(areMade ? parties : [party])};
     const isRefusedTogether = view.action.state === 'refused' && view.action.failure?.code === 'not_together';
     const mayLackNeighbours = isRefusedTogether || (next === 'buy' && Boolean(event.plan) && party.seats > 1);
     const choosesAnew = !areMade && view.order.placesOf({...event, ...party}).length > 0;
-    const anew = choosesAnew && 'The seats already in your order will be reassigned along with these. To keep them, ' +
-      'select seats on the map.';
-    const take = view.order.isOpen ? `Add ${seats} to the order` : `Book ${seats}`;
-    const mayBeginOrder = next === 'book' && !view.swapping && !view.order.isOpen && !view.session.isStranger;
+    const anew = choosesAnew && t('chooser.reassigned');
+    const take = t(view.order.isOpen ? 'seats.addToOrder' : 'seats.book', seats);
+    const mayBeginOrder = next === 'book' && !view.swapping && !view.order.isOpen && !view.session.isStranger &&
+      !linkedEvent(); // an order is for several events
     const obstacle = this.#obstacle(event);
     const isBlocked = this.#isBlocked || Boolean(obstacle);
     const {words, advice} = {
-      book: {words: view.swapping ? 'Swap to this category' : take, advice: anew},
+      book: {words: view.swapping ? t('chooser.swap') : take, advice: anew},
       wait: {
-        words: `Join the waiting list for ${seats}`,
-        advice: `${this.#shortage(event)} You can join the waiting list.`,
+        words: t('chooser.wait', seats),
+        advice: sentences(this.#shortage(event), t('chooser.mayWait')),
       },
-      buy: {words: '', advice: ['That many seats are available now. ', howToBuy(view.session, event)]},
-      nothing: {words: obstacle && 'Book seats', advice: obstacle || (!areMade && this.#shortage(event))},
+      buy: {words: '', advice: [t('chooser.availableNow'), ' ', howToBuy(view.session, event)]},
+      nothing: {words: obstacle && t('chooser.book'), advice: obstacle || (!areMade && this.#shortage(event))},
     }[next];
 
     return html`
       <form class="note chooser" data-key="chooser ${keyOf(event)}" data-input="party" data-submit="chosen"
-        aria-label="Seat selection" tabindex="-1">
-        <p><b>Which seats?</b>${view.label(event)}.</p>
+        aria-label="${t('chooser.label')}" tabindex="-1">
+        <p><b>${t('chooser.heading')}</b>${!linkedEvent() && `${view.label(event)}.`}</p>
         ${this.picks.render()}
         <fieldset class="best" data-key="best" ${areMade && html`disabled`}>
-          ${this.#categoryField(event)}${this.#quantities(event)}${event.plan && party.seats > 1 && apartField}
+          ${this.#categoryField(event)}${this.#quantities(event)}${event.plan && party.seats > 1 && apartField()}
         </fieldset>
         ${types.render(parties, this.picks.map)}
         <p role="status" data-key="advice">${advice}</p>
@@ -257,11 +259,11 @@ export class Chooser {
           ${words && html`<button class="main" data-key="${next}" ${blockedIf(isBlocked)}>${words}</button>`}
           ${mayBeginOrder && html`
             <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(isBlocked)}
-              >Add to order</button>`}
+              >${t('order.add')}</button>`}
           ${mayLackNeighbours && !areMade && this.#mayWait(event) && this.picks.couldSitTogether(party) && html`
             <button type="button" data-key="together" data-do="waitTogether" ${blockedIf(view.action.busy)}
-              >Join the waiting list for ${seats} together</button>`}
-          <button type="button" class="quiet" data-key="leave" data-do="dismiss">Cancel</button>
+              >${t('chooser.waitTogether', {seats: seatCount(seats.count)})}</button>`}
+          <button type="button" class="quiet" data-key="leave" data-do="dismiss">${t('page.close')}</button>
         </p>
       </form>`;
   }
@@ -269,21 +271,21 @@ export class Chooser {
   /** @param {Event} event */
   #categoryField(event) {
     const {category} = this.#party(event);
-    const room = (/** @type {number} */ available) => available > 0 ? `${available.toLocaleString('en')} left` : 'full';
+    const room = (/** @type {number} */ available) => t(available > 0 ? 'chooser.left' : 'chooser.full', {available});
     const options = categoriesOf(event).map(([name, available]) => html`
       <option data-key="is ${name}" value="${name}" ${name === category && html`selected`}
-        >${this.picks.map.nameOf(name) || 'numbered'}, ${room(available)}</option>`);
+        >${this.picks.map.nameOf(name) || t('chooser.numbered')}, ${room(available)}</option>`);
 
     return options.length > 0 && html`
       <div data-key="category">
-        <label class="lab" for="category">Category</label>
+        <label class="lab" for="category">${t('chooser.category')}</label>
         <select id="category" name="category">${options}</select>
       </div>`;
   }
 
   /** @param {Event} event */
   #quantities(event) {
-    const remark = `Up to ${count(this.view.order.roomFor(event), 'seat')}`;
+    const remark = t('chooser.upTo', {seats: seatCount(this.view.order.roomFor(event))});
     return this.#hasQuantities(event) && this.picks.quantities.render({id: 'party', remark});
   }
 }

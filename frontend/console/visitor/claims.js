@@ -2,18 +2,20 @@
 
 import {howToBuy} from '../common/buying.js';
 import {duration} from '../common/captions.js';
+import {bookingsHeading, isLinked} from './eventlink.js';
 import {groupBy} from '../common/groups.js';
 import {seatingOf} from '../common/hall.js';
 import {HoldTypes} from './holdtypes.js';
 import {catchFocus} from '../common/input.js';
 import {signInFirst} from './intent.js';
+import {rich, t} from '../common/language.js';
 import {html} from '../common/markup.js';
 import {plainItem} from './order.js';
 import {blockedIf} from '../common/parts.js';
 import {summary} from '../common/summary.js';
 import {ifUnchanged} from './unchanged.js';
 import {rememberTypes} from '../common/waittypes.js';
-import {eventOf, keyOf} from '../common/words.js';
+import {eventOf, keyOf, labelled} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
 /** @typedef {import('../common/types.js').Hold} Hold */
@@ -36,9 +38,9 @@ export class Claims {
       const {value: key, dataset: {place}} = button;
       this.view.question.ask(button, {
         at: `${place} ${key}`,
-        title: `Give up position ${this.waitOn(eventOf(key))?.position.toLocaleString('en')} on the waiting list?`,
-        text: 'If you join again, you will go to the end of the list.',
-        yes: 'Leave the list',
+        title: t('wait.askLeave', {position: this.waitOn(eventOf(key))?.position}),
+        text: t('wait.leaveWarning'),
+        yes: t('wait.yesLeave'),
         act: () => this.#leave({key, place}),
       });
     },
@@ -47,12 +49,14 @@ export class Claims {
     accept: (button) => this.types.ask(eventOf(button.value)) || this.#take(eventOf(button.value)),
     release: (button) => {
       const key = button.value;
-      this.askToRelease(button, key, () => this.#sendFromSide('Releasing', 'DELETE', `holds/${key}`, eventOf(key)));
+      const release = () => this.#sendFromSide('doing.release', 'DELETE', `holds/${key}`, eventOf(key));
+      this.askToRelease(button, key, release);
     },
     takeOrder: (button) => this.#bookOrder(button.value),
     releaseOrder: (button) => {
       const id = button.value;
-      this.askToRelease(button, `order ${id}`, () => this.#sendOrder('Releasing', id, 'DELETE', '?state=held'));
+      const doing = this.#ofOrder(id, 'doing.releaseOrder', 'doing.releaseNamedOrder');
+      this.askToRelease(button, `order ${id}`, () => this.#sendOrder(doing, id, 'DELETE', '?state=held'));
     },
   };
 
@@ -89,8 +93,8 @@ export class Claims {
    * @param {() => unknown} act
    */
   askToRelease(button, at, act) {
-    const text = 'Someone else will be able to book the seats immediately.';
-    this.view.question.ask(button, {at, title: 'Release this hold?', text, yes: 'Yes, release it', act});
+    const words = {title: t('hold.askRelease'), text: t('hold.releaseWarning'), yes: t('hold.yesRelease')};
+    this.view.question.ask(button, {...words, at, act});
   }
 
   /**
@@ -109,8 +113,9 @@ export class Claims {
     const {ticketTypes, ...seats} = party ?? {};
     rememberTypes(this.view.customer, event, ticketTypes);
     const body = {eventType: event.eventType, eventID: event.eventID, ...seats};
-    await this.view.send(`Joining the waiting list for ${this.view.label(event, party)}`, 'POST', 'waits', body);
+    await this.view.send(t('doing.join', {event: this.view.label(event, party)}), 'POST', 'waits', body);
     catchFocus(`.ev button[value="${keyOf(event)}"]`);
+    catchFocus(bookingsHeading);
   }
 
   /** @param {EventKey} event of a hold that is not in an order */
@@ -119,7 +124,7 @@ export class Claims {
     if (hold && this.types.areNeeded(hold)) {
       await this.types.book(hold);
     } else {
-      await this.#sendFromSide('Booking', 'POST', 'bookings', event);
+      await this.#sendFromSide('doing.book', 'POST', 'bookings', event);
     }
     this.view.tickets.openIfJustBooked(event);
   }
@@ -130,7 +135,17 @@ export class Claims {
    */
   #bookOrder(id) {
     const items = this.holds.filter(({orderID}) => orderID === id).map(plainItem);
-    return this.#sendOrder('Booking', id, 'PUT', '', {items});
+    return this.#sendOrder(this.#ofOrder(id, 'doing.bookOrder', 'doing.bookNamedOrder'), id, 'PUT', '', {items});
+  }
+
+  /**
+   * ofOrder returns a text about an order, which has its ID unless that means nothing to the user.
+   * @param {string} id
+   * @param {TextKey} plain
+   * @param {TextKey} named
+   */
+  #ofOrder(id, plain, named) {
+    return t(this.view.session.hidesIDs ? plain : named, {id});
   }
 
   /**
@@ -143,37 +158,38 @@ export class Claims {
   async #sendOrder(doing, id, method, query, body) {
     this.view.askedAt = '';
     const steps = ifUnchanged(this.view, id, this.holds.filter(({orderID}) => orderID === id));
-    await this.view.send(`${doing} order ${id}`, method, `orders/${encodeURIComponent(id)}${query}`, body, steps);
-    catchFocus('.bookings h2');
+    await this.view.send(doing, method, `orders/${encodeURIComponent(id)}${query}`, body, steps);
+    catchFocus(bookingsHeading);
   }
 
   /** @param {{key: string, place: Place}} leaving */
   async #leave({key, place}) {
     if (place === 'ticket') {
-      await this.#sendFromSide('Leaving the waiting list for', 'DELETE', `waits/${key}`, eventOf(key));
+      await this.#sendFromSide('doing.leave', 'DELETE', `waits/${key}`, eventOf(key));
       return;
     }
 
     this.view.askedAt = key;
-    await this.view.send(`Leaving the waiting list for ${this.view.label(eventOf(key))}`, 'DELETE', `waits/${key}`);
+    await this.view.send(t('doing.leave', {event: this.view.label(eventOf(key))}), 'DELETE', `waits/${key}`);
     catchFocus(`.ev button[value="${key}"]`);
   }
 
   /**
-   * @param {string} doing
+   * @param {TextKey} doing
    * @param {string} method
    * @param {string} path below the customer's
    * @param {EventKey} event
    */
   async #sendFromSide(doing, method, path, event) {
     this.view.askedAt = '';
-    await this.view.send(`${doing} ${this.view.label(event)}`, method, path, method === 'POST' ? event : undefined);
-    catchFocus('.bookings h2');
+    const body = method === 'POST' ? event : undefined;
+    await this.view.send(t(doing, {event: this.view.label(event)}), method, path, body);
+    catchFocus(bookingsHeading);
   }
 
   /** @param {EventKey} event */
   joinButton(event) {
-    return this.#button('join', 'Join the waiting list', event);
+    return this.#button('join', t('wait.join'), event);
   }
 
   /**
@@ -182,7 +198,7 @@ export class Claims {
    */
   leaveButton(event, place) {
     const style = place === 'ticket' && quiet;
-    return this.#button('leave', 'Leave the waiting list', event, html`${style} data-place="${place}"`);
+    return this.#button('leave', t('wait.leave'), event, html`${style} data-place="${place}"`);
   }
 
   /**
@@ -194,7 +210,7 @@ export class Claims {
   #button(name, words, event, attributes) {
     return html`
       <button data-do="${name}" value="${keyOf(event)}" ${attributes} ${blockedIf(this.view.action.busy)}
-        aria-label="${words}: ${this.view.label(event)}">${words}</button>`;
+        aria-label="${labelled(words, this.view.label(event))}">${words}</button>`;
   }
 
   /**
@@ -206,10 +222,11 @@ export class Claims {
     const wait = this.waitOn(event);
     const collected = this.view.order.seatsOf(event);
     if (collected > 0) {
-      return html`<span class="claim">${collected} in the order</span>`;
+      return html`<span class="claim">${t('order.collected', {seats: collected})}</span>`;
     }
     if (hold) {
-      return html`<span class="claim">${hold.offer ? 'Offered' : 'Held'}: ${this.timeLeft(hold)}</span>`;
+      return html`
+        <span class="claim">${rich(hold.offer ? 'hold.offered' : 'hold.held', {time: this.timeLeft(hold)})}</span>`;
     }
     return wait && html`<span class="claim">${positionOf(wait)}</span>`;
   }
@@ -229,7 +246,7 @@ export class Claims {
    */
   timeLeft(hold) {
     const seconds = this.secondsLeft(hold);
-    const words = seconds >= 1 ? `${duration(seconds)} left` : 'expiring now';
+    const words = seconds >= 1 ? t('hold.timeLeft', {time: duration(seconds)}) : t('hold.expiring');
     return html`<time role="timer" datetime="${hold.expires}">${words}</time>`;
   }
 
@@ -241,42 +258,45 @@ export class Claims {
   /** renderHolds has an entry for each hold, and one for all the items of a shop's order. */
   renderHolds() {
     const collected = this.view.order.holds;
-    const entries = groupBy(this.holds.filter((hold) => !collected.includes(hold)), entryKey).map((holds) => {
+    const groups = groupBy(this.holds.filter((hold) => !collected.includes(hold)), entryKey);
+    const entries = groups.filter((holds) => holds.some((hold) => this.view.concerns(hold))).map((holds) => {
       const [first] = holds;
-      const kind = first.orderID ? `Order ${first.orderID} is on hold` : 'Held';
+      const kind = first.orderID && !this.view.session.hidesIDs ? 'hold.ofOrder' : 'hold.held';
+      const values = {id: first.orderID, time: this.timeLeft(first)};
       return html`
         <li data-key="${entryKey(first)}">
           ${holds.map((hold) => this.#item(hold))}
-          <p class="claim">${first.offer ? 'Offered from the waiting list' : kind}: ${this.timeLeft(first)}</p>
+          <p class="claim">${rich(first.offer ? 'hold.fromWaitingList' : kind, values)}</p>
           ${this.types.render(first)}
           ${this.view.question.render(entryKey(first)) || this.#holdButtons(holds)}
         </li>`;
     });
-    return section('holds', 'Held seats', entries);
+    return section('holds', t('hold.heading'), entries);
   }
 
   /** @param {Hold[]} holds one, or those of an order */
   #holdButtons(holds) {
     const [hold] = holds;
     const {orderID} = hold;
-    const ofOrder = (/** @type {string} */ name, /** @type {string} */ verb, /** @type {string} */ style) => html`
+    const ofOrder = (/** @type {string} */ name, /** @type {string} */ words, /** @type {string} */ style) => html`
       <button class="${style}" data-do="${name}" value="${orderID}" ${blockedIf(this.view.action.busy)}
-        aria-label="${verb} the order ${orderID}">${verb} the order</button>`;
+        ${!this.view.session.hidesIDs && html`aria-label="${words} ${orderID}"`}>${words}</button>`;
 
     const take = orderID ?
-      ofOrder('takeOrder', 'Book', 'main') :
-      this.#button('take', 'Book it', hold, [main, blockedIf(this.types.obstacle(hold) !== '')]);
+      ofOrder('takeOrder', t('order.book'), 'main') :
+      this.#button('take', t('hold.book'), hold, [main, blockedIf(this.types.obstacle(hold) !== '')]);
     const release = orderID ?
-      ofOrder('releaseOrder', 'Release', 'quiet') :
-      this.#button('release', 'Release it', hold, quiet);
+      ofOrder('releaseOrder', t('order.release'), 'quiet') :
+      this.#button('release', t('hold.release'), hold, quiet);
 
     const needsShop = holds.some((one) => this.view.needsShop(one));
-    const pay = html`<span>Payment is required to book. ${howToBuy(this.view.session, this.view.listed(hold))}</span>`;
+    const pay = html`<span>${t('hold.needsPayment')} ${howToBuy(this.view.session, this.view.listed(hold))}</span>`;
     return html`<p class="row">${needsShop ? pay : take}${release}</p>`;
   }
 
   renderWaits() {
-    return section('waits', 'Waiting lists', this.waits.map((wait) => html`
+    const waits = this.waits.filter((wait) => this.view.concerns(wait));
+    return section('waits', t('wait.heading'), waits.map((wait) => html`
       <li data-key="${keyOf(wait)}">
         ${this.#item(wait)}
         <p class="claim">${positionOf(wait)}</p>
@@ -289,7 +309,7 @@ export class Claims {
     const party = this.view.session.halls.partyOf(claim, {...claim, orderID: undefined});
     return html`
       <div class="item">
-        ${summary(this.view.session, claim)}
+        ${!isLinked(claim) && summary(this.view.session, claim)}
         ${party && html`<p>${party}</p>`}
         ${claim.places && html`<p>${seatingOf(claim)}</p>`}
       </div>`;
@@ -316,5 +336,5 @@ function entryKey(hold) {
 
 /** @param {Wait} wait */
 function positionOf({position}) {
-  return `Position ${position.toLocaleString('en')} on the waiting list`;
+  return t('wait.position', {position});
 }

@@ -1,12 +1,9 @@
 // The address of one event, which visitors send to each other.
 
-import {html} from '../common/markup.js';
 import {keyOf} from '../common/words.js';
 
-/** @param {import('../common/types.js').EventKey} event */
-export function linkTo(event) {
-  return `#events/${keyOf(event)}`;
-}
+/** bookingsHeading selects what gets the focus after a change to the customer's seats, on either kind of page. */
+export const bookingsHeading = '.event h1, .bookings h2';
 
 /** linkedEvent returns the event that the page's address names. A mail program may have escaped its colon. */
 export function linkedEvent() {
@@ -14,30 +11,11 @@ export function linkedEvent() {
   return view === '#events' && eventID ? {eventType, eventID} : undefined;
 }
 
-/** Sharing hands the page's address to another app, or to the clipboard. */
-export class Sharing {
-  #last = {address: '', outcome: ''};
-
-  async share() {
-    const address = location.href;
-    try {
-      if (navigator.share) {
-        await navigator.share({url: address});
-      } else {
-        await navigator.clipboard.writeText(address);
-        this.#last = {address, outcome: 'Link copied.'};
-      }
-    } catch {
-      this.#last = {address, outcome: `Copy this link: ${address}`};
-    }
-  }
-
-  render() {
-    return html`
-      <p class="row sharing" data-key="sharing">
-        <a href="#events">All events</a>
-        <button data-do="share">Share this event</button>
-        <span role="status">${this.#last.address === location.href && this.#last.outcome}</span>
-      </p>`;
-  }
+/**
+ * isLinked reports whether the page is that of event. IDs ignore case.
+ * @param {import('../common/types.js').EventKey} event
+ */
+export function isLinked(event) {
+  const linked = linkedEvent();
+  return linked !== undefined && keyOf(linked).toLowerCase() === keyOf(event).toLowerCase();
 }

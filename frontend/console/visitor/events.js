@@ -1,17 +1,20 @@
 // The customer's view: booking, swapping and cancelling. Managers and shops use it for anybody.
 
 import {bookingsOf} from './bookings.js';
-import {howToBuy} from '../common/buying.js';
-import {calendarEntry, withRevision} from './calendar.js';
+import {withRevision} from '../common/browse.js';
 import {kindOf, labelOf} from '../common/captions.js';
 import {choicesFor} from './choices.js';
 import {Chooser} from './chooser.js';
 import {Claims} from './claims.js';
 import {isPast} from '../common/dates.js';
 import {download} from '../common/download.js';
+import {bookingsHeading, isLinked, linkedEvent} from './eventlink.js';
+import {EventPage} from './eventpage.js';
 import {cityOf, customerPath} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {resumeIntent, signInFirst} from './intent.js';
+import {invitationFor} from './invitation.js';
+import {t} from '../common/language.js';
 import {Listing} from './listing.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
@@ -46,7 +49,6 @@ const resumeKey = 'dems-place';
 /** @typedef {import('../common/types.js').Schedule & {terms: Record<string, Terms | undefined>}} Schedule */
 
 export class EventsView {
-  title = 'Events';
   /** bookingFor is the customer that a manager or a shop has named. */
   bookingFor = '';
   /**
@@ -65,9 +67,13 @@ export class EventsView {
   /** @type {Load<string, Schedule>} */
   schedule = new Load(() => this.customer || undefined, (customer, signal) => this.#loadSchedule(customer, signal));
 
-  /** @param {import('../common/session.js').Session} session */
-  constructor(session) {
+  /**
+   * @param {import('../common/session.js').Session} session
+   * @param {() => Promise<Pick<typeof import('./calendar.js'), 'calendarEntry'> | undefined>} loadCalendar
+   */
+  constructor(session, loadCalendar) {
     this.session = session;
+    this.loadCalendar = loadCalendar;
     this.listing = new Listing(session, () => !this.tickets.areShown);
     this.action = session.action;
     this.action.catchUp = (memo) => this.#catchUp(memo);
@@ -80,6 +86,7 @@ export class EventsView {
     this.tickets = new Tickets(this);
     this.terms = new KnownTerms(session.api);
     this.updates = new Updates(this);
+    this.eventPage = new EventPage(this);
 
     /** @type {import('../common/types.js').Handlers} */
     this.handlers = {
@@ -89,6 +96,7 @@ export class EventsView {
       ...this.chooser.picks.handlers,
       ...this.order.handlers,
       ...this.tickets.handlers,
+      ...this.eventPage.handlers,
       customer: (input) => this.#bookFor(input),
       book: (button) => this.#choose(button, false),
       collect: (button) => this.#choose(button, true),
@@ -130,16 +138,24 @@ export class EventsView {
       unblockForm: () => {
         this.dropIntentions();
         this.action.unblock();
-        focusOn('.bookings h2, .passes h1');
+        focusOn(`${bookingsHeading}, .passes h1`);
       },
       dismiss: () => {
         this.nextFree.miss = undefined;
         this.chooser.close();
         this.action.dismiss();
         focusOn(`.ev button[value="${this.askedAt}"]`);
-        catchFocus('.bookings h2');
+        catchFocus(bookingsHeading);
       },
     };
+  }
+
+  get title() {
+    return t('programme.title');
+  }
+
+  get subject() {
+    return this.eventPage.heading;
   }
 
   /** @returns {string} */
@@ -163,7 +179,7 @@ export class EventsView {
     this.listing.start(signal);
     this.tickets.start(signal);
     this.chooser.picks.watch(signal);
-    addEventListener('hashchange', () => scrollTo(0, 0), {signal});
+    addEventListener('hashchange', () => this.#turnPage(), {signal});
     this.updates.watch(signal);
     resumeIntent(this, signal);
 
@@ -173,6 +189,16 @@ export class EventsView {
       this.action.moveOn();
     });
     watchClock(signal, () => this.#timedParts(), changed);
+  }
+
+  /** turnPage drops what belongs to the previous page, when the user goes to or from an event's page. */
+  #turnPage() {
+    this.nextFree.miss = undefined;
+    this.chooser.close();
+    this.action.moveOn();
+    changed();
+    catchFocus('#main');
+    scrollTo(0, 0);
   }
 
   /**
@@ -196,7 +222,7 @@ export class EventsView {
       const isSettled = this.knowsChoices || !this.customer;
       if (this.listing.events.value && isSettled) {
         arrived.abort();
-        const row = document.querySelector(`.ev[data-key="${place.row}"]`);
+        const row = document.querySelector(`.day .ev[data-key="${place.row}"]`);
         row?.scrollIntoView({block: 'center'});
         row?.querySelector('button')?.focus();
       }
@@ -234,12 +260,19 @@ export class EventsView {
   /** @param {EventKey} event */
   async #addToCalendar(event) {
     const {session, customer} = this;
+    const calendar = await this.loadCalendar();
+    if (!calendar) {
+      return;
+    }
+
     const captioned = this.#captioned(event);
     const entry = this.listed(event) ?? await withRevision(session.api, captioned) ?? captioned;
     const zone = session.zoneOf(cityOf(event.eventID));
     const {hasOneEnd} = session;
-    const about = {customer, kind: kindOf(session, event), zone, now: session.api.clock.now(), hasOneEnd};
-    download(`${event.eventType}-${event.eventID}.ics`, calendarEntry(entry, about));
+    const bookedFor = session.isStaff ? customer : session.ownName;
+    const about = {customer, kind: kindOf(session, event), bookedFor, zone, now: session.api.clock.now(), hasOneEnd};
+    const name = session.showsIDOf(entry) ? keyOf(event) : entry.title ?? session.typeLabel(event.eventType);
+    download(`${name.replace(/[^\p{L}\p{M}\p{N}:_.]+/gu, '-')}.ics`, calendar.calendarEntry(entry, about));
   }
 
   /** @param {HTMLInputElement} input */
@@ -331,7 +364,7 @@ export class EventsView {
     const items = (party ? parties : [{}]).map((one) => ({eventType, eventID, ...one}));
     const wanted = this.#captioned(event); // the listing forgets it if it is removed meanwhile
     if (old) {
-      await this.send(`Swapping to ${this.label(event, party)}`, 'POST', 'swaps', {
+      await this.send(t('doing.swap', {event: this.label(event, party)}), 'POST', 'swaps', {
         newEventID: eventID,
         newEventType: eventType,
         oldEventID: old.eventID,
@@ -344,7 +377,7 @@ export class EventsView {
     } else if (party?.places || party?.ticketTypes || this.bookingOf(event)) {
       await this.order.bookAtOnce(items);
     } else {
-      await this.send(`Booking ${this.label(event, party)}`, 'POST', 'bookings', items[0]);
+      await this.send(t('doing.book', {event: this.label(event, party)}), 'POST', 'bookings', items[0]);
     }
 
     const code = this.action.failure?.code ?? '';
@@ -356,8 +389,8 @@ export class EventsView {
       catchFocus(`.ev button[value="${this.askedAt}"]`);
     } else {
       this.tickets.openIfJustBooked(event);
-      if (party) {
-        catchFocus('.bookings h2');
+      if (party || linkedEvent()) {
+        catchFocus(bookingsHeading);
       }
     }
   }
@@ -366,7 +399,7 @@ export class EventsView {
   #giveBack(booking) {
     this.askedAt = '';
     const path = `bookings/${booking.eventID}?eventType=${booking.eventType}`;
-    return this.send(`Cancelling ${this.label(booking)}`, 'DELETE', path);
+    return this.send(t('doing.cancel', {event: this.label(booking)}), 'DELETE', path);
   }
 
   /**
@@ -406,8 +439,8 @@ export class EventsView {
         this.tickets.passes.supplied = qrCodes ?? [];
         this.dropIntentions();
         await (takesSeats ? this.updates.afterNewSeats({order, booking}, listedBefore) : this.updates.afterRequest());
-        const text = path === 'waits' ? `${what}. Position ${wait.position}.` : `${what}.`;
-        return steps.report?.() ?? {title: 'Done.', text};
+        const text = path === 'waits' ? t('wait.joined', {what, position: wait.position}) : `${what}.`;
+        return steps.report?.() ?? {title: t('outcome.done'), text};
       },
     });
   }
@@ -490,6 +523,14 @@ export class EventsView {
     return isOnSale && !this.swapping && !this.#isHeldApart(event) && this.order.roomFor(event) > 0;
   }
 
+  /**
+   * concerns reports whether the page shows the customer's seats at event. An event's page shows no others.
+   * @param {EventKey} event
+   */
+  concerns(event) {
+    return !linkedEvent() || isLinked(event);
+  }
+
   /** @param {EventKey} event */
   bookingOf(event) {
     return this.schedule.value?.bookings.find((booking) => keyOf(booking) === keyOf(event));
@@ -538,6 +579,15 @@ export class EventsView {
     // A rejection is shown below its event's row. Other outcomes stay on the screen wherever the user scrolls.
     const refusal = miss ? this.nextFree.render(miss) : state === 'refused' && outcome(this.action);
     const answer = [this.chooser.render(), refusal];
+    const whoBooks = [
+      actsForOthers && this.customerField?.render(this.bookingFor),
+      this.swapping && this.#swapBar(this.swapping),
+    ];
+    const invitation = !this.customer && !actsForOthers && invitationFor(this.session);
+    if (linkedEvent()) {
+      return html`${whoBooks}${this.eventPage.render({answer, invitation})}`;
+    }
+
     const hasRow = this.listing.events.value?.events.some((event) => keyOf(event) === this.askedAt);
     const showsEffect = state === 'done' && !isLate && this.schedule.state !== 'failed';
     const isEvident = (state === 'sending' && !failure) || showsEffect;
@@ -548,15 +598,14 @@ export class EventsView {
     }));
 
     return html`
-      <h1 class="gone">Events</h1>
+      <h1 class="gone">${this.title}</h1>
       ${this.news.render()}
-      ${actsForOthers && this.customerField?.render(this.bookingFor)}
-      ${this.swapping && this.#swapBar(this.swapping)}
+      ${whoBooks}
       <div class="two">
         <div class="side">
           ${this.order.render()}
           ${this.claims.renderHolds()}
-          ${this.customer ? bookingsOf(this) : !actsForOthers && this.#cannotBook()}
+          ${this.customer ? bookingsOf(this) : invitation}
           ${this.claims.renderWaits()}
         </div>
         <div class="${this.session.hasBoxOffice && 'box-office'}">${listing}</div>
@@ -568,42 +617,16 @@ export class EventsView {
       </div>`;
   }
 
-  #cannotBook() {
-    if (this.session.isStranger && this.session.hasEmailSignIn) {
-      return html`
-        <section class="invitation">
-          ${this.session.identity.value?.howToBuy && html`<p data-key="buying">${howToBuy(this.session)}</p>`}
-          <p>Already booked? <a href="#who">Sign in to see your tickets</a>.</p>
-        </section>`;
-    }
-    if (this.session.isStranger) {
-      return html`
-        <section class="invitation">
-          ${this.session.identity.value?.howToBuy && html`<p data-key="buying">${howToBuy(this.session)}</p>`}
-          ${this.session.hasOpenSignIn ? html`
-            <p>Sign in to book seats and to see your tickets. You will return to this page afterwards.</p>
-            <p><button class="main" data-do="signIn">Sign in</button></p>` : html`
-            <p>You can book on this page only with a sign-in link from the box office. If you have one, open it.</p>`}
-        </section>`;
-    }
-    return this.session.role === 'door' ?
-      html`<p>Door staff can browse events here. To scan tickets, go to <a href="#door">Door</a>.</p>` :
-      html`<p><a href="#who">${this.session.isBelieved ? 'Choose a role' : 'Sign in as a customer'}</a> to book.</p>`;
-  }
-
   /** @param {EventKey} booking */
   #swapBar(booking) {
-    const kept = this.seatsWanted > 1 ?
-      `All ${this.seatsWanted} seats are swapped together. You keep them until the new ones are booked.` :
-      'You keep your seat until the new one is booked.';
     return html`
       <div class="swapbar" data-key="swap">
         <p>
-          <b>Swapping ${this.label(booking)}.</b>
-          Choose the event that you want instead. ${kept}
-          ${this.session.hasCatalogue && 'You get new tickets, and printed ones stop working.'}
+          <b>${t('swap.heading', {event: this.label(booking)})}</b>
+          ${t('swap.advice', {count: this.seatsWanted})}
+          ${this.session.hasCatalogue && t('swap.newTickets')}
         </p>
-        <button data-do="keep" autofocus ${blockedIf(this.action.busy)}>Cancel the swap</button>
+        <button data-do="keep" autofocus ${blockedIf(this.action.busy)}>${t('swap.cancel')}</button>
       </div>`;
   }
 }

@@ -1,6 +1,7 @@
 // What the forms for guests share.
 
 import {Failure, asFailure} from '../common/failure.js';
+import {t} from '../common/language.js';
 import {changed, html} from '../common/markup.js';
 import {note} from '../common/parts.js';
 
@@ -44,15 +45,15 @@ export class Sender {
       return false;
     }
     const isDown = failure.isOutage && failure.status !== 429;
-    const text = isDown ? 'The site is having trouble. Please try again in a few minutes.' : failure.message;
-    return note({key: 'failure', title: 'That didn’t work.', text, refused: true});
+    const text = isDown ? t('error.trouble') : failure.message;
+    return note({key: 'failure', title: t('signIn.failed'), text, refused: true});
   }
 }
 
 /** @param {import('../common/session.js').Session} session */
 export function privacyLink({identity}) {
   const address = identity.value?.privacyURL;
-  return address && html`<a href="${address}" target="_blank" rel="noopener">Privacy notice</a>`;
+  return address && html`<a href="${address}" target="_blank" rel="noopener">${t('signIn.privacy')}</a>`;
 }
 
 /**
@@ -62,7 +63,7 @@ export function privacyLink({identity}) {
 export function nameField(name, takesFocus) {
   return html`
     <div data-key="name">
-      <label class="lab" for="name">Your name</label>
+      <label class="lab" for="name">${t('signIn.name')}</label>
       <input id="name" name="name" value="${name}" autocomplete="name" dir="auto" maxlength="200" pattern=".*\\S.*"
         required ${takesFocus && html`autofocus`}>
     </div>`;

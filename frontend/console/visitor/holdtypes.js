@@ -1,10 +1,13 @@
 // The choice of ticket types for a hold that is not in an order, such as an offer from a waiting list.
 
+import {bookingsHeading} from './eventlink.js';
 import {catchFocus, focusOn} from '../common/input.js';
+import {t} from '../common/language.js';
 import {html} from '../common/markup.js';
 import {Quantities, total} from '../common/quantities.js';
+import {seatCount} from '../common/seats.js';
 import {rememberedTypes} from '../common/waittypes.js';
-import {count, keyOf} from '../common/words.js';
+import {keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
 /** @typedef {import('../common/types.js').Hold} Hold */
@@ -73,9 +76,9 @@ export class HoldTypes {
     const choice = this.#choiceFor(hold);
     const [held, entered] = [hold.seats ?? 1, choice.partyIn().seats];
     if (entered === 0) {
-      return `Choose the ticket ${held === 1 ? 'type' : 'types'} for ${count(held, 'seat')}.`;
+      return t('hold.chooseTypes', {count: held});
     }
-    const mismatch = `You have chosen ${count(entered, 'ticket')} for ${count(held, 'seat')}. Choose exactly ${held}.`;
+    const mismatch = t('hold.mismatch', {count: entered, seats: seatCount(held), held});
     return choice.obstacle() || (entered === held ? '' : mismatch);
   }
 
@@ -114,7 +117,7 @@ export class HoldTypes {
     // The order takes the hold over, with its seats.
     this.view.askedAt = '';
     await this.view.order.bookHeld(this.#item(hold));
-    catchFocus('.bookings h2');
+    catchFocus(bookingsHeading);
   }
 
   /** @param {Hold} hold */

@@ -10,6 +10,9 @@ export const intentKey = 'dems-intent';
 /** wishKey is the storage key for an event link that a visitor opened before signing in. */
 export const wishKey = 'dems-wish';
 
+/** unfinishedKey names the event of a sign-in link that was opened in a browser which lacks the visitor's choice. */
+export const unfinishedKey = 'dems-unfinished';
+
 /** emailLinkKey is the storage key for the secret of a link from a sign-in message, until it is used or declined. */
 export const emailLinkKey = 'dems-email-link';
 

@@ -2,8 +2,9 @@
 
 import {dateOf} from '../common/dates.js';
 import {cityOf} from '../common/ids.js';
+import {t} from '../common/language.js';
 import {html} from '../common/markup.js';
-import {count, keyOf, monthName} from '../common/words.js';
+import {keyOf, monthName} from '../common/words.js';
 
 /** mostPips is the largest limit that is drawn as one square per event. */
 const mostPips = 6;
@@ -26,7 +27,7 @@ export function allowance(session, customer, {month, events}, seats) {
 
   const home = session.cityName(cityOf(customer));
   if (limit === 0) {
-    return html`<div class="away"><p class="small">Events outside ${home} cannot be booked.</p></div>`;
+    return html`<div class="away"><p class="small">${t('limit.none', {home})}</p></div>`;
   }
 
   const used = new Set(seats.filter(isAway).filter((seat) => dateOf(seat).startsWith(month)).map(keyOf)).size;
@@ -37,8 +38,8 @@ export function allowance(session, customer, {month, events}, seats) {
     <div class="away">
       <span class="pips" aria-hidden="true">${meter}</span>
       <p class="small">
-        ${used} of ${limit.toLocaleString('en')} allowed bookings outside ${home} used in ${monthName(month)}.<br>
-        <span class="soft">There is no limit in ${home}.</span>
+        ${t('limit.used', {used, limit, home, month: monthName(month)})}<br>
+        <span class="soft">${t('limit.notAtHome', {home})}</span>
       </p>
     </div>`;
 }
@@ -52,12 +53,10 @@ export function limitRefusal(session, customer) {
   const limit = session.askMonthlyLimit();
   const home = session.cityName(cityOf(customer));
   if (limit === 0) {
-    return {title: `Events outside ${home} cannot be booked.`, advice: `There is no limit in ${home}.`};
+    return {title: t('limit.none', {home}), advice: t('limit.notAtHome', {home})};
   }
 
   // The setting may be unknown, or have changed since the rejection.
-  const title = limit ?
-    `You can book at most ${count(limit, 'event')} per month outside ${home}.` :
-    `You have reached the monthly limit for events outside ${home}.`;
-  return {title, advice: `Swap one of your bookings, or book in ${home}, where there is no limit.`};
+  const title = limit ? t('limit.most', {count: limit, home}) : t('limit.reached', {home});
+  return {title, advice: t('limit.advice', {home})};
 }

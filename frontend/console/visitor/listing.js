@@ -1,11 +1,12 @@
 // The programme: the coming events or those of a month, as customers search them, a page at a time.
 
-import {nounOf} from '../common/captions.js';
 import {firstDayFrom, lastingInto, slotOf} from '../common/dates.js';
-import {Sharing, linkedEvent} from './eventlink.js';
+import {isLinked, linkedEvent} from './eventlink.js';
+import {Failure, asFailure} from '../common/failure.js';
 import {groupBy} from '../common/groups.js';
 import {cityOf, readShortID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
+import {rich, t} from '../common/language.js';
 import {Load, always} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {loaded, note} from '../common/parts.js';
@@ -14,9 +15,7 @@ import {row} from './row.js';
 import {hasPaused, searchIn} from '../common/search.js';
 import {freeIn} from '../common/seats.js';
 import {pause} from '../common/time.js';
-import {
-  canHaveEvents, count, day, daysOf, defaultTypes, monthName, monthOffset, slots, today,
-} from '../common/words.js';
+import {canHaveEvents, day, daysOf, monthName, monthOffset, slots, today} from '../common/words.js';
 
 /** pageSize is how many events are shown, and asked for, at a time. */
 const pageSize = 100;
@@ -50,7 +49,6 @@ export class Listing {
   firstDay = '';
   /** @type {string[]} where each page after the first begins, up to the one that is shown */
   cursors = [];
-  sharing = new Sharing();
   /** @type {EventPage | undefined} the coming events that findOpening has read, until the list has taken them over */
   #firstPage = undefined;
   /** @type {string[]} the types on the unfiltered page, as it was last loaded */
@@ -72,7 +70,6 @@ export class Listing {
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
-    share: () => this.sharing.share(),
     filter: (control) => {
       this.filter[control.name] = control.value;
       this.#beginAt('');
@@ -188,20 +185,12 @@ export class Listing {
 
   /** @param {Extras} extras */
   render(extras) {
-    if (linkedEvent()) {
-      const text = 'It has been removed, or the link is incomplete.';
-      return [this.sharing.render(), loaded(this.events, 'the event', ({events: all}) => {
-        const gone = note({key: 'nothing', title: 'Event not found.', text});
-        return all.length > 0 ? this.#day({date: all[0].date, all}, extras) : gone;
-      })];
-    }
-
     const events = () => html`
       ${!this.search && this.#strip()}
       <div id="programme" tabindex="-1" data-key="programme">
-        ${loaded(this.events, 'the events', (page) => this.#page(page, extras))}
+        ${loaded(this.events, t('load.events'), (page) => this.#page(page, extras))}
       </div>`;
-    return html`${this.#question()}${this.#searchField()}${loaded(this.opening, 'the events', events)}`;
+    return html`${this.#question()}${this.#searchField()}${loaded(this.opening, t('load.events'), events)}`;
   }
 
   /** @param {string} date empty for the first one that is listed */
@@ -245,9 +234,15 @@ export class Listing {
     const date = this.session.hasCatalogue ? undefined : readShortID(eventID)?.date;
     const filter = date ? {city: cityOf(eventID), from: date, until: date, limit: monthSize} : {eventID};
 
-    /** @type {EventPage} */
-    const {events} = await this.session.api.get('/v1/events', {eventType, ...filter}, signal);
-    return {events: events.filter((event) => event.eventID.toLowerCase() === eventID.toLowerCase())};
+    /** @type {EventPage | Failure} */
+    const page = await this.session.api.get('/v1/events', {eventType, ...filter}, signal).catch(asFailure);
+    if (!(page instanceof Failure)) {
+      return {events: page.events.filter(isLinked)};
+    }
+    if (page.status !== 400) {
+      throw page;
+    }
+    return {events: []}; // a damaged link names no event, and the rules for IDs would not help its reader
   }
 
   /** findOpening returns the month of the next event. If none is to come, it also finds a month that had one. */
@@ -369,34 +364,37 @@ export class Listing {
     const near = Array.from({length: 19}, (_, index) => monthOffset(this.month, index - 6));
     const months = [...new Set([...near, thisMonth()])].filter(canHaveEvents).sort();
     const offered = this.session.types.filter(([eventType]) => this.#offersType(eventType));
-    // Only the plurals of the default labels are known.
-    const plurals = offered.map(([eventType, label]) => {
-      return [eventType, label === defaultTypes[eventType] ? `${nounOf(this.session, {eventType})}s` : label];
-    });
+    const types = [['', t('filter.allTypes')], ...offered.map(([name]) => [name, this.session.typePlural(name)])];
     const hasEarlierDays = this.month === thisMonth() && !today().endsWith('-01') && !this.search;
-    const spans = [['', 'the coming months'], ...months.map((month) => [month, monthName(month)])];
-    const monthSelect = this.#select('month', 'Month', spans);
-    const cities = [['', 'all cities'], ...Object.entries(this.session.cities)];
+    const spans = [['', t('filter.comingMonths')], ...months.map((month) => [month, monthName(month)])];
+    const monthSelect = this.#select('month', t('filter.month'), spans);
+    const cities = [['', t('filter.allCities')], ...Object.entries(this.session.cities)];
+    const availability = [['', t('filter.withSoldOut')], ['true', t('filter.onlyAvailable')]];
+    const hasTypeFilter = offered.length > 1 || this.filter.eventType || !this.session.hidesIDs;
+    const fields = {
+      types: hasTypeFilter ? this.#select('eventType', t('filter.type'), types) : t('filter.allTypes'),
+      city: this.#select('city', t('filter.city'), cities),
+      month: this.search ? html`<span data-key="any">${t('filter.anyMonth')}</span>` : monthSelect,
+      availability: this.#select('available', t('filter.availability'), availability),
+    };
     return html`
-      <form class="ask-line" aria-label="Event filters">
-        Show ${this.#select('eventType', 'Event type', [['', 'all events'], ...plurals])}
-        ${cities.length > 2 && html`in ${this.#select('city', 'City', cities)}`}
-        in ${this.search ? html`<span data-key="any">any month</span>` : monthSelect},
-        ${this.#select('available', 'Availability', [['', 'including sold out'], ['true', 'with seats available']])}.
+      <form class="ask-line" aria-label="${t('filter.label')}">
+        ${rich(cities.length > 2 ? 'filter.withCity' : 'filter.withoutCity', fields)}
       </form>
       ${hasEarlierDays && html`
         <p class="soft" data-key="earlier">
-          ${this.showsEarlierDays ? 'Showing the whole month.' : 'Showing events from today.'}
-          <button class="quiet" data-do="earlier">${this.showsEarlierDays ? 'Hide' : 'Show'} earlier days</button>
+          ${t(this.showsEarlierDays ? 'filter.wholeMonth' : 'filter.fromToday')}
+          <button class="quiet" data-do="earlier"
+            >${t(this.showsEarlierDays ? 'filter.hideEarlier' : 'filter.showEarlier')}</button>
         </p>`}`;
   }
 
   #searchField() {
     return this.session.hasBoxOffice && html`
       <form class="search" role="search" data-key="search" data-input="search" data-submit="search">
-        <label for="search">Search</label>
-        <input id="search" type="search" name="q" value="${this.search}" placeholder="Title or venue" maxlength="200"
-          autocomplete="off">
+        <label for="search">${t('search.label')}</label>
+        <input id="search" type="search" name="q" value="${this.search}" placeholder="${t('search.hint')}"
+          maxlength="200" autocomplete="off">
       </form>`;
   }
 
@@ -424,7 +422,8 @@ export class Listing {
     const buttons = this.#dates().map((date) => dayButton(date, byDay.get(date) ?? [], whole.includes(date)));
     return html`
       <p class="days-month" data-key="month" aria-hidden="true">${monthName(this.month)}</p>
-      <nav class="days" data-key="days" aria-label="Days of ${monthName(this.month)}">${buttons}</nav>`;
+      <nav class="days" data-key="days"
+        aria-label="${t('programme.days', {month: monthName(this.month)})}">${buttons}</nav>`;
   }
 
   /**
@@ -438,8 +437,8 @@ export class Listing {
     const isFirst = this.cursors.length === 0;
     const earlier = (!isFirst || this.firstDay) && html`
       <button data-do="earlierPage"
-        >${isFirst ? `Start from ${day(this.#dates()[0])}` : 'Show earlier events'}</button>`;
-    const later = next && html`<button data-do="laterPage" value="${next}">Show later events</button>`;
+        >${isFirst ? t('programme.startFrom', {day: day(this.#dates()[0])}) : t('programme.earlier')}</button>`;
+    const later = next && html`<button data-do="laterPage" value="${next}">${t('programme.later')}</button>`;
 
     return html`
       ${this.search ? this.#found(page) : events.length === 0 && !next && this.#nothing()}
@@ -448,7 +447,7 @@ export class Listing {
       ${later && html`<p class="turn" data-key="after">${later}</p>`}
       ${ended.length > 0 && html`
         <section class="day" data-key="ended">
-          <h2>Ended</h2>
+          <h2>${t('programme.ended')}</h2>
           <div>${ended.map((event) => row(this.session, event, '', extras(event)))}</div>
         </section>`}`;
   }
@@ -456,13 +455,14 @@ export class Listing {
   /** @param {EventPage} page */
   #found({events, next}) {
     const first = this.#from();
-    const from = first === today() ? 'today' : monthName(first.slice(0, 7));
-    const number = events.length === 0 ? 'No events' : `${next ? 'More than ' : ''}${count(events.length, 'event')}`;
-    const words = this.cursors.length > 0 ? `Page ${this.cursors.length + 1} of events` : number;
+    const since = t(first === today() ? 'search.fromToday' : 'search.fromMonth', {month: monthName(first.slice(0, 7))});
+    const some = next ? 'search.foundMore' : 'search.found';
+    const onFirstPage = events.length === 0 ? 'search.foundNone' : some;
+    const values = {count: events.length, page: this.cursors.length + 1, since};
     return html`
       <p class="found" data-key="found">
-        <span role="status">${words} found by title or venue, from ${from} onwards.</span>
-        <button class="quiet" data-do="clear">Clear the search</button>
+        <span role="status">${t(this.cursors.length > 0 ? 'search.foundPage' : onFirstPage, values)}</span>
+        <button class="quiet" data-do="clear">${t('search.clear')}</button>
       </p>`;
   }
 
@@ -471,7 +471,7 @@ export class Listing {
    * @param {Extras} extras
    */
   #day({date, all}, extras) {
-    const hasYear = this.search || linkedEvent() || (this.#isOpenEnded && date.slice(0, 4) !== today().slice(0, 4));
+    const hasYear = this.search || (this.#isOpenEnded && date.slice(0, 4) !== today().slice(0, 4));
     return html`
       <section class="day" id="${date}" data-key="${date}">
         <h2>${day(date)}${hasYear && html` <span class="small soft">${date.slice(0, 4)}</span>`}</h2>
@@ -483,15 +483,16 @@ export class Listing {
     const pastMonth = this.opening.value?.pastMonth;
     const laterMonth = this.later.value?.month;
     const month = laterMonth ?? (pastMonth !== this.month && pastMonth);
-    const part = this.#from().endsWith('-01') && this.cursors.length === 0 ? '' : 'the rest of ';
-    const filters = this.session.hasOneCity ? 'month or type' : 'month, city or type';
+    const isWholeMonth = this.#from().endsWith('-01') && this.cursors.length === 0;
+    const inMonth = isWholeMonth ? 'programme.noneInMonth' : 'programme.noneInRest';
+    const advice = t(this.session.hasOneCity ? 'programme.otherFilter' : 'programme.otherFilterOrCity');
     return note({
       key: 'nothing',
-      title: `There are no matching events ${this.#isOpenEnded ? 'coming up' : `in ${part}${monthName(this.month)}`}.`,
-      text: `Choose another ${filters}${this.session.role === 'manager' ? ', or add an event' : ''}.`,
+      title: t(this.#isOpenEnded ? 'programme.noneComing' : inMonth, {month: monthName(this.month)}),
+      text: this.session.role === 'manager' ? advice.replace(/\.$/, ', or add an event.') : advice,
       buttons: month && html`
         <button data-do="filter" name="month" value="${month}"
-          >${laterMonth ? 'Skip to' : 'Go back to'} ${monthName(month)}</button>`,
+          >${t(laterMonth ? 'programme.skipTo' : 'programme.backTo', {month: monthName(month)})}</button>`,
     });
   }
 }
@@ -528,7 +529,7 @@ function dayButton(date, all, isWhole) {
     const known = here.length === 0 ? 'none' : 'full';
     return isWhole ? known : 'unknown';
   });
-  const label = isWhole ? `${day(date)}, ${count(all.length, 'event')}` : day(date);
+  const label = isWhole ? t('programme.day', {day: day(date), count: all.length}) : day(date);
 
   return html`
     <button data-key="${date}" data-do="day" value="${date}" aria-label="${label}"

@@ -2,12 +2,15 @@
 
 import {appointment, labelOf, moment, subjectOf} from '../common/captions.js';
 import {dateOf} from '../common/dates.js';
+import {isLinked} from './eventlink.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {readChanges} from '../common/feed.js';
 import {cityOf, isOwn} from '../common/ids.js';
+import {rich, t} from '../common/language.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
-import {isOffer, sentences, withChange} from './notices.js';
+import {isOffer, withChange} from './notices.js';
+import {wordsOf} from './noticewords.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {keyOf} from '../common/words.js';
 
@@ -16,9 +19,6 @@ const mostNotices = 100;
 
 /** pagesAtOnce bounds the pages of one load. A page covers 100,000 changes of anybody; the next load continues. */
 const pagesAtOnce = 20;
-
-const ticketsKept = 'Your tickets are still valid, including printed ones. Open your tickets to check your seats.';
-const ticketsVoid = 'You have new tickets. Any that you printed or saved earlier are no longer valid.';
 
 /** @typedef {import('../common/feed.js').Cursor} Cursor */
 /** @typedef {import('./notices.js').Notice} Notice */
@@ -175,46 +175,47 @@ export class News {
     const {notices, gap} = this.#pending(this.unread.value);
     const list = (notices.length > 0 || gap) && html`
       <div class="note">
-        <ul tabindex="0" aria-label="Notices">
+        <ul tabindex="0" aria-label="${t('notice.label')}">
           ${notices.reverse().map((notice) => this.#line(notice))}
           ${gap && html`
             <li data-key="gap">
-              <b>Some notices may be missing.</b>
-              Your last visit was too long ago to list every change. The bookings shown are up to date.
+              <b>${t('notice.gap')}</b>
+              ${t('notice.gapCause')}
             </li>`}
         </ul>
         <p class="row">
-          <button data-do="read">Got it</button>
-          ${notices.length > 1 && html`<span class="soft">${notices.length} notices</span>`}
+          <button data-do="read">${t('notice.dismiss')}</button>
+          ${notices.length > 1 && html`<span class="soft">${t('notice.number', {number: notices.length})}</span>`}
         </p>
       </div>`;
 
     return this.#customer() && html`
-      <div class="news" data-key="news" role="log" aria-label="Updates to your bookings">${list}</div>
-      ${this.unread.failure && loaded(this.unread, 'your notices', () => false)}`;
+      <div class="news" data-key="news" role="log" aria-label="${t('notice.updates')}">${list}</div>
+      ${this.unread.failure && loaded(this.unread, t('load.notices'), () => false)}`;
   }
 
   /** @param {Notice} notice */
   #line(notice) {
-    const {key, kind, time, event, expires} = notice;
-    const [headline, cause] = sentences[kind](notice);
+    const {key, time, event, expires} = notice;
+    const [headline, cause] = wordsOf(notice, this.session.hidesIDs);
     const hold = isOffer(notice) && this.view.claims.holdOn(event);
-    const isBookable = hold && !hold.orderID && !this.view.needsShop(hold);
+    const isBookable = hold && !hold.orderID && !this.view.needsShop(hold) && !isLinked(hold); // its page has a button
     const needsTypes = hold && this.view.claims.types.areNeeded(hold);
-    const seats = hold && (hold.seats ?? 1) > 1 ? 'these seats' : 'this seat';
+    const book = hold && t(needsTypes ? 'event.chooseTypes' : 'notice.book', {count: hold.seats ?? 1});
+    const tickets = notice.keepsTickets ? 'notice.ticketsKept' : 'notice.ticketsVoid';
     const moments = isOffer(notice) && expires ?
-      html`Book it by <time datetime="${expires}">${moment(expires)}</time>.` :
-      html`<time class="small soft" datetime="${time}">Posted ${moment(time)}</time>`;
+      rich('notice.deadline', {time: html`<time datetime="${expires}">${moment(expires)}</time>`}) :
+      html`<time class="small soft" datetime="${time}">${t('notice.posted', {time: moment(time)})}</time>`;
 
     return html`
       <li data-key="${key}">
         <b>${headline}</b>
         ${this.#subject(notice)}. ${cause}
-        ${notice.target && this.session.hasCatalogue && (notice.keepsTickets ? ticketsKept : ticketsVoid)}
+        ${notice.target && this.session.hasCatalogue && t(tickets)}
         ${moments}
         ${isBookable && html`
           <button class="${!needsTypes && 'main'}" data-do="accept" value="${keyOf(event)}"
-            ${blockedIf(this.view.action.busy)}>${needsTypes ? 'Choose ticket types' : `Book ${seats}`}</button>`}
+            ${blockedIf(this.view.action.busy)}>${book}</button>`}
       </li>`;
   }
 
@@ -224,8 +225,12 @@ export class News {
     const label = (/** @type {Captioned} */ one) => labelOf(this.session, known(one));
 
     if (former) {
-      return `${subjectOf(this.session, known(event))}. Now: ${appointment(event)}. Previously: ${appointment(former)}`;
+      const subject = subjectOf(this.session, known(event));
+      return t('notice.nowAndBefore', {event: subject, now: appointment(event), before: appointment(former)});
     }
-    return target ? `From ${label(event)} to ${label(target)}` : [event, ...others].map(label).join('; ');
+    if (target) {
+      return t('notice.fromTo', {from: label(event), to: label(target)});
+    }
+    return [event, ...others].map(label).join('; ');
   }
 }

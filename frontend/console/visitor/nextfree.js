@@ -4,6 +4,7 @@ import {findEvent} from '../common/browse.js';
 import {haveSameTitle, nounOf} from '../common/captions.js';
 import {firstDayFrom, startOf, whenBeside} from '../common/dates.js';
 import {cityOf} from '../common/ids.js';
+import {rich, t} from '../common/language.js';
 import {limitRefusal} from './limit.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -66,7 +67,7 @@ export class NextFree {
   /** @param {Miss} miss */
   render(miss) {
     const {askedAt, swapping, action, order} = this.view;
-    const verb = order.isOpen ? 'Add' : 'Book';
+    const take = order.isOpen ? 'next.add' : 'next.book';
     const {title, advice} = this.#refusal(miss);
     const next = this.offer.value?.next;
     const name = next && [next.title, whenBeside(next, miss.event)].filter(Boolean).join(', ');
@@ -74,8 +75,8 @@ export class NextFree {
     const buttons = html`
       ${next && html`
         <button class="main" data-key="offer" data-do="book" data-from="${askedAt}" value="${keyOf(next)}"
-          ${blockedIf(action.busy)}>${swapping ? 'Swap to' : verb} ${name}</button>`}
-      <button class="quiet" data-do="dismiss" value="${askedAt}" autofocus>Cancel</button>`;
+          ${blockedIf(action.busy)}>${t(swapping ? 'next.swap' : take, {event: name})}</button>`}
+      <button class="quiet" data-do="dismiss" value="${askedAt}" autofocus>${t('page.close')}</button>`;
     return note({key: keyOf(miss.event), title, text: [advice, ' ', this.#finding(miss)], refused: true, buttons});
   }
 
@@ -84,39 +85,37 @@ export class NextFree {
     const {session, customer, seatsWanted} = this.view;
     const type = nounOf(session, event);
     const title = {
-      event_full: seatsWanted > 1 ?
-        `This ${type} does not have ${seatsWanted} seats available.` : `This ${type} is full.`,
-      event_not_found: `This ${type} no longer exists.`,
-      sales_closed: `This ${type} is not on sale. Sales have either closed or not opened yet.`,
+      event_full: t('next.full', {type, count: seatsWanted}),
+      event_not_found: t('next.gone', {type}),
+      sales_closed: t('next.closed', {type}),
     }[code];
-    return title ? {title, advice: 'Your bookings have not changed.'} : limitRefusal(session, customer);
+    return title ? {title, advice: t('next.unchanged')} : limitRefusal(session, customer);
   }
 
   /** @param {Miss} miss */
   #finding({event, city}) {
     const type = nounOf(this.view.session, event);
-    const where = this.view.session.hasOneCity ? '' : ` in ${this.view.session.cityName(city)}`;
+    const where = this.view.session.hasOneCity ? '' : ` ${t('next.inCity', {city: this.view.session.cityName(city)})}`;
     const next = this.offer.value?.next;
     if (!next) {
       const isPlain = !event.paid && this.view.seatsWanted === 1;
       return {
-        loading: 'Looking for the next available event…',
-        loaded: `No later ${type}${where} ${isPlain ? 'has seats available' : 'can be booked here'}.`,
-        failed: 'Could not search for the next available event. Retrying…',
+        loading: t('next.looking'),
+        loaded: t(isPlain ? 'next.noneFree' : 'next.noneBookable', {type, where}),
+        failed: t('next.failed'),
       }[this.offer.state];
     }
 
     const time = whenBeside(next, event);
     if (haveSameTitle(next, event)) {
-      return html`The next ${quoted(next) || type}${where} with seats available is on ${time}.`;
+      return rich(next.title ? 'next.sameTitle' : 'next.sameType', {title: quoted(next), type, where, time});
     }
-    const none = event.title && html`No later ${quoted(event)} can be booked${where}. `;
-    const other = quoted(next) || 'an untitled event';
-    return html`${none}The next ${type}${where} with seats available is ${other}, on ${time}.`;
+    const none = event.title && [rich('next.noRepeat', {title: quoted(event), where}), ' '];
+    return [none, rich('next.other', {type, where, title: quoted(next) || t('next.untitled'), time})];
   }
 }
 
 /** @param {Captioned} event */
 function quoted({title}) {
-  return title && html`“<bdi>${title}</bdi>”`;
+  return title && rich('next.quoted', {title: html`<bdi>${title}</bdi>`});
 }

@@ -3,8 +3,8 @@
 import {eventsOf, isOfOrder, movesIn} from '../common/changes.js';
 import {dateOf} from '../common/dates.js';
 import {groupBy} from '../common/groups.js';
-import {placeWords} from '../common/hall.js';
-import {aSeat, byCustomer, merged} from '../common/seats.js';
+import {noticeWords} from './noticewords.js';
+import {byCustomer, merged} from '../common/seats.js';
 import {eventOf, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Captioned} Captioned */
@@ -14,7 +14,7 @@ import {eventOf, keyOf} from '../common/words.js';
  * @typedef {object} Notice Something that happened to a customer's seat, and that the customer has not asked for.
  * @property {string} key
  * @property {string} time
- * @property {string} kind a key of sentences
+ * @property {string} kind a key of noticeWords
  * @property {Captioned} event
  * @property {Captioned[]} [others] the other events of an order that has expired
  * @property {Captioned} [target] where a booking has moved
@@ -29,74 +29,6 @@ import {eventOf, keyOf} from '../common/words.js';
 
 /** times are the details that say when an event is, beside its date. */
 const times = /** @type {const} */ (['endDate', 'startTime', 'endTime']);
-
-const dropped = 'You are no longer on the waiting list.';
-const kept = 'You keep your seat.';
-
-/**
- * sentences has a headline and a cause for each kind of notice: an operation of somebody else, the fate of a booking
- * in a removal, what is new about an event, or the outcome and reason of an effect.
- * @type {Record<string, (notice: Notice) => [string, string]>}
- */
-export const sentences = {
-  'bookEvent': ({by, seats}) => [`${subject(seats, 'was', 'were')} booked for you.`, `${by} booked it.`],
-  'cancelEvent': ({by}) => ['Your booking was cancelled.', `${by} cancelled it.`],
-  'swapEvent': ({by}) => ['Your booking was moved.', `${by} moved it.`],
-  'holdSeat': ({by, seats}) => [`${subject(seats, 'is', 'are')} held for you.`, `${by} placed the hold.`],
-  'releaseHold': ({by}) => ['Your hold was released.', `${by} released it.`],
-  'joinWaitlist': ({by}) => ['You are on a waiting list.', `${by} added you.`],
-  'leaveWaitlist': ({by}) => [dropped, `${by} removed you.`],
-  'order held': ({by, seats, orderID}) => {
-    return [`${subject(seats, 'is', 'are')} held for you.`, `${by} put order ${orderID} on hold.`];
-  },
-  'order booked': ({by, seats, orderID}) => [`You have ${aSeat(seats)}.`, `${by} booked order ${orderID}.`],
-  'order changed': ({by, orderID}) => ['An event was removed from your order.', `${by} changed order ${orderID}.`],
-  'order released': ({by, orderID}) => ['Your hold was released.', `${by} released order ${orderID}.`],
-  'order cancelled': ({by, orderID}) => ['Your order was cancelled.', `${by} cancelled order ${orderID}.`],
-  'cancelTicket': ({by}) => ['One of your tickets was cancelled.', `${by} cancelled it.`],
-  'replaceTicket': ({by}) => [
-    'You have a new ticket.',
-    `${by} issued it. The old ticket for this seat is no longer valid.`,
-  ],
-  'reseated': ({places}) => {
-    return [
-      `You now have ${placeWords(places) || 'no numbered seat'}.`,
-      'If you printed your ticket, it still shows the old seat.',
-    ];
-  },
-  'passed on': ({by}) => ['One of your tickets was transferred.', `${by} transferred it to someone else.`],
-  'rebooked': () => ['Your booking was moved.', 'The event was removed.'],
-  'cancelled': () => ['Your booking was cancelled.', 'The event was removed.'],
-  'new time': () => ['Your event has a new time.', kept],
-  'new place': () => ['Your event has a new venue.', kept],
-  'new time and place': () => ['Your event has a new time and venue.', kept],
-  'booked waitlist': ({seats}) => {
-    return [`You have ${aSeat(seats)}.`, 'You reached the top of the waiting list, and your booking is confirmed.'];
-  },
-  'held waitlist': ({seats}) => {
-    return [`${subject(seats, 'is', 'are')} offered to you.`, 'You have reached the top of the waiting list.'];
-  },
-  'released expired': () => ['Your hold has expired.', 'The seat was not booked in time.'],
-  'order expired': () => ['Your order has expired.', 'It was not booked in time, so its seats went back on sale.'],
-  'released event_removed': () => ['Your hold was released.', 'The event was removed.'],
-  'released with order': () => ['Your hold was released.', 'Another event in your order or bookings was removed.'],
-  'left monthly_limit': () => [dropped,
-    'When your turn came, you had reached the monthly limit for events outside your city.'],
-  'left sales_closed': () => [dropped, 'Sales have closed.'],
-  'left event_removed': () => [dropped, 'The event was removed.'],
-  'left too_many_seats': () => [dropped, 'You asked for more seats than the event now allows per customer.'],
-  'left unknown_category': () => [dropped, 'The seat categories for the event have changed.'],
-};
-
-/**
- * subject begins a sentence about seats: A seat is, 2 seats are.
- * @param {number | undefined} seats
- * @param {string} singular
- * @param {string} plural
- */
-function subject(seats, singular, plural) {
-  return (seats ?? 1) === 1 ? `A seat ${singular}` : `${seats} seats ${plural}`;
-}
 
 /**
  * isOffer reports whether a notice tells of a held seat.
@@ -156,7 +88,7 @@ function noticesOf(change, customer) {
   });
 
   const all = [...asked, ...passed, ...fates, ...reseated, ...moved, ...expired, ...followed];
-  const known = all.filter(({kind}) => kind in sentences);
+  const known = all.filter(({kind}) => kind in noticeWords);
   return known.map((notice, index) => ({...notice, key: `${id} ${time} ${index}`, time, by}));
 }
 

@@ -1,15 +1,17 @@
 // The order in which a customer collects seats of several events. The cluster holds it, so the page keeps nothing.
 
 import {howToBuy} from '../common/buying.js';
+import {bookingsHeading} from './eventlink.js';
 import {seatingOf} from '../common/hall.js';
 import {randomName} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
+import {rich, t} from '../common/language.js';
 import {html} from '../common/markup.js';
 import {whoIs} from '../common/names.js';
 import {blockedIf} from '../common/parts.js';
-import {aSeat, merged, seatsIn, typeWords} from '../common/seats.js';
+import {merged, seatCount, seatsIn, typeWords} from '../common/seats.js';
 import {ifUnchanged} from './unchanged.js';
-import {count, keyOf} from '../common/words.js';
+import {keyOf, labelled} from '../common/words.js';
 import {summary} from '../common/summary.js';
 
 /** prefix begins the IDs of the console's orders. Other held orders are in a shop's checkout, and are not edited. */
@@ -43,9 +45,9 @@ export class Order {
     oneFewer: (button) => this.#change(button.value, -1),
     removeItem: (button) => this.#change(button.value, -Infinity),
     takeOut: (button) => this.#takeOut(button.value),
-    extend: () => this.#sendFromSide('Extending the hold', this.holds),
+    extend: () => this.#sendFromSide(t('doing.extend'), this.holds),
     dropOrder: (button) => {
-      this.view.claims.askToRelease(button, 'order', () => this.#sendFromSide('Releasing the order', []));
+      this.view.claims.askToRelease(button, 'order', () => this.#sendFromSide(t('doing.releaseOrder'), []));
     },
     confirmOrder: () => this.#book(),
     toOrder: () => {
@@ -107,7 +109,7 @@ export class Order {
    * @param {Item[]} added
    */
   add(added) {
-    return this.#hold(`Adding ${this.#label(added)} to the order`, joined(this.holds, added));
+    return this.#hold(t('doing.add', {event: this.#label(added)}), joined(this.holds, added));
   }
 
   /**
@@ -128,7 +130,7 @@ export class Order {
       return item.places || grows ? item : {...item, places: view.chooser.picks.besideOwned(item)};
     });
     const body = {items: joined(booked, placed).map(plainItem)};
-    return this.#put(`Booking ${this.#label(added)}`, id, body, booked, 'booked');
+    return this.#put(t('doing.book', {event: this.#label(added)}), id, body, booked, 'booked');
   }
 
   /**
@@ -136,7 +138,8 @@ export class Order {
    * @param {Item} item
    */
   bookHeld(item) {
-    return this.#put(`Booking ${this.#label([item])}`, undefined, {items: [plainItem(item)]}, [], 'booked');
+    const doing = t('doing.book', {event: this.#label([item])});
+    return this.#put(doing, undefined, {items: [plainItem(item)]}, [], 'booked');
   }
 
   /**
@@ -185,7 +188,7 @@ export class Order {
     const resized = {...item, seats, places: places?.slice(0, seats), ticketTypes: ticketTypes?.slice(0, seats)};
     const items = this.holds.map((hold) => hold === item ? resized : hold).filter((one) => one.seats !== 0);
     const label = this.view.label(item, {category: item.category});
-    return this.#sendFromSide(seats > 0 ? `Holding ${aSeat(seats)} for ${label}` : `Removing ${label}`, items);
+    return this.#sendFromSide(t(seats > 0 ? 'doing.hold' : 'doing.remove', {count: seats, event: label}), items);
   }
 
   /** @param {string} key of an event */
@@ -193,7 +196,8 @@ export class Order {
     const taken = this.holds.find((hold) => keyOf(hold) === key);
     if (taken) {
       this.view.askedAt = key;
-      await this.#hold(`Removing ${this.view.label(taken)}`, this.holds.filter((hold) => keyOf(hold) !== key));
+      const doing = t('doing.remove', {event: this.view.label(taken)});
+      await this.#hold(doing, this.holds.filter((hold) => keyOf(hold) !== key));
       catchFocus(`.ev button[value="${key}"]`);
     }
   }
@@ -205,7 +209,8 @@ export class Order {
   async #sendFromSide(doing, items) {
     this.view.askedAt = '';
     await this.#hold(doing, items);
-    catchFocus('.order h2, .bookings h2');
+    catchFocus('.order h2');
+    catchFocus(bookingsHeading);
   }
 
   /**
@@ -226,12 +231,12 @@ export class Order {
     const {holds, view} = this;
     const showTickets = () => {
       view.tickets.open(holds.map(keyOf));
-      return {title: 'Order booked.'};
+      return {title: t('order.booked')};
     };
 
     view.askedAt = '';
     const steps = {...ifUnchanged(view, this.#id, holds), report: showTickets};
-    await view.send('Booking the order', 'PUT', this.#path(), {items: holds.map(plainItem)}, steps);
+    await view.send(t('doing.bookOrder'), 'PUT', this.#path(), {items: holds.map(plainItem)}, steps);
   }
 
   /** @returns {string | undefined} */
@@ -254,26 +259,26 @@ export class Order {
     const isLate = view.claims.secondsLeft(holds[0]) < lateSeconds;
     const mayExtend = isLate && !holds.some((hold) => view.forbidsHolding(hold));
     const book = holds.some((hold) => view.needsShop(hold)) ?
-      html`<span>Remove the paid events from the order to book the rest.</span>` :
-      html`<button class="main" data-key="book" data-do="confirmOrder" ${blocked}>Book ${aSeat(seats)}</button>`;
+      html`<span>${t('order.removePaid')}</span>` :
+      html`<button class="main" data-key="book" data-do="confirmOrder" ${blocked}
+        >${t('seats.book', {count: seats})}</button>`;
 
     return html`
       <section class="order" data-key="order">
         <div class="head">
-          <h2 tabindex="-1">${view.bookingFor ? `Order for ${whoIs(view.bookingFor)}` : 'Your order'}</h2>
-          <span class="soft">${count(seats, 'seat')}</span>
+          <h2 tabindex="-1">${view.bookingFor ? `Order for ${whoIs(view.bookingFor)}` : t('order.heading')}</h2>
+          <span class="soft">${seatCount(seats)}</span>
         </div>
         <ul class="claims">${holds.map((hold) => this.#item(hold))}</ul>
-        ${this.isFull && html`<p class="claim" data-key="full">The order is full. Book it, then start another.</p>`}
-        <p class="claim">Held: ${view.claims.timeLeft(holds[0])}</p>
+        ${this.isFull && html`<p class="claim" data-key="full">${t('order.fullAdvice')}</p>`}
+        <p class="claim">${rich('hold.held', {time: view.claims.timeLeft(holds[0])})}</p>
         <p class="small soft">
-          After that, the seats go back on sale. Each change to the order resets the timer to ${holdSeconds / 60}
-          minutes${!view.session.actsForOthers && ', for up to an hour in total'}.
+          ${t(view.session.actsForOthers ? 'order.timer' : 'order.limitedTimer', {minutes: holdSeconds / 60})}
         </p>
         <p class="row">
           ${book}
-          ${mayExtend && html`<button data-key="extend" data-do="extend" ${blocked}>Extend the hold</button>`}
-          <button class="quiet" data-key="drop" data-do="dropOrder" ${blocked}>Release the order</button>
+          ${mayExtend && html`<button data-key="extend" data-do="extend" ${blocked}>${t('order.extend')}</button>`}
+          <button class="quiet" data-key="drop" data-do="dropOrder" ${blocked}>${t('order.release')}</button>
         </p>
         ${view.question.render('order')}
       </section>`;
@@ -288,12 +293,13 @@ export class Order {
     const hasAll = this.roomFor(hold) < 1 || Boolean(hold.places || hold.ticketTypes);
 
     const step = (/** @type {string} */ name, /** @type {string} */ words, sign = '', isAtEnd = false) => html`
-      <button data-do="${name}" value="${itemKey(hold)}" aria-label="${words}: ${label}"
+      <button data-do="${name}" value="${itemKey(hold)}" aria-label="${labelled(words, label)}"
         ${blockedIf(view.action.busy || isAtEnd)}>${sign}</button>`;
     const kind = view.session.halls.labelOf(hold, category);
-    const party = html`<b>${[count(seats, 'seat'), kind].filter(Boolean).join(', ')}</b>`;
-    const steps = html`
-      ${step('oneFewer', 'Remove one seat', '−', seats === 1)}${party}${step('oneMore', 'Add one seat', '+', hasAll)}`;
+    const party = html`<b>${[seatCount(seats), kind].filter(Boolean).join(', ')}</b>`;
+    const steps = [
+      step('oneFewer', t('order.oneFewer'), '−', seats === 1), party, step('oneMore', t('order.oneMore'), '+', hasAll),
+    ];
 
     return html`
       <li data-key="${itemKey(hold)}">
@@ -303,8 +309,8 @@ export class Order {
         ${view.needsShop(hold) && html`<p data-key="paid">${howToBuy(view.session, hold)}</p>`}
         <p class="steps" data-key="steps">
           <span>${(seats === 1 && hasAll) || view.forbidsHolding(hold) ? party : steps}</span>
-          <button class="quiet" data-do="removeItem" value="${itemKey(hold)}" aria-label="Remove ${label}"
-            ${blockedIf(view.action.busy)}>Remove</button>
+          <button class="quiet" data-do="removeItem" value="${itemKey(hold)}" ${blockedIf(view.action.busy)}
+            aria-label="${t('order.removeEvent', {event: label})}">${t('order.remove')}</button>
         </p>
       </li>`;
   }
@@ -314,8 +320,8 @@ export class Order {
     const {holds, view} = this;
     return holds.length > 0 && html`
       <div class="orderbar" data-key="orderbar">
-        <p><b>${count(seatsIn(holds), 'seat')} held</b> ${view.claims.timeLeft(holds[0])}</p>
-        <button data-do="toOrder">Go to the order</button>
+        <p><b>${t('seats.held', {count: seatsIn(holds)})}</b> ${view.claims.timeLeft(holds[0])}</p>
+        <button data-do="toOrder">${t('order.goTo')}</button>
       </div>`;
   }
 }

@@ -4,12 +4,9 @@ import {Commitments} from '../common/commitments.js';
 import {Sender, nameField, privacyLink} from './guestform.js';
 import {customerPath} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
+import {rich, t} from '../common/language.js';
 import {html} from '../common/markup.js';
-import {blockedIf, loaded, note} from '../common/parts.js';
-
-/** otherRecords is shown to every guest. Saying whether there are any would reveal other customers' data. */
-const otherRecords = 'Other records may also have your address, for example from a guest list or the box office, and ' +
-  'you would still get email about their tickets. To have those erased too, ask the organiser.';
+import {blockedIf, loaded, note, sentences} from '../common/parts.js';
 
 /** Profile lets a guest change the name, and erase the contact. */
 export class Profile {
@@ -43,8 +40,7 @@ export class Profile {
 
       const isErased = await this.sender.send('DELETE', this.#path);
       if (isErased || this.sender.failure?.code === 'contact_not_found') { // an earlier response may have been lost
-        this.signOut('Your name and email address have been erased from this account. Any tickets that you have ' +
-          `kept are still valid. ${otherRecords}`);
+        this.signOut(sentences(t('erase.done'), t('erase.otherRecords')));
       }
     },
   };
@@ -78,34 +74,37 @@ export class Profile {
   render() {
     return html`
       <section class="account" data-key="profile">
-        <h2>Your details</h2>
-        ${loaded(this.session.contact, 'your details', ({name = '', email}) => html`
+        <h2>${t('profile.heading')}</h2>
+        ${loaded(this.session.contact, t('load.details'), ({name = '', email}) => html`
           <form data-submit="rename" data-key="rename">
-            <p>Tickets and news about them go to <b><bdi>${email}</bdi></b>. ${privacyLink(this.session)}</p>
+            <p>${rich('profile.address', {address: html`<b><bdi>${email}</bdi></b>`})} ${privacyLink(this.session)}</p>
             ${nameField(name, false)}
             <p class="row">
-              <button class="main" ${blockedIf(this.#isBusy)}>Save the name</button>
-              <span role="status">${this.#isSaved && 'Saved.'}</span>
+              <button class="main" ${blockedIf(this.#isBusy)}>${t('profile.save')}</button>
+              <span role="status">${this.#isSaved && t('profile.saved')}</span>
             </p>
           </form>`)}
         ${this.sender.render()}
-        ${this.#commitments?.renderProblem('Your details have not been erased.')}
+        ${this.#commitments?.renderProblem(t('erase.notDone'))}
         ${this.#commitments ? this.#question(this.#commitments) :
-          html`<p data-key="erase"><button data-do="askToErase">Erase my details</button></p>`}
+          html`<p data-key="erase"><button data-do="askToErase">${t('erase.button')}</button></p>`}
       </section>`;
   }
 
-  /** @param {Commitments} commitments */
+  /**
+   * question warns every guest of other records. Saying whether there are any would reveal other customers' data.
+   * @param {Commitments} commitments
+   */
   #question(commitments) {
     return note({
       key: 'erase',
-      title: 'Erase your name and email address?',
-      text: 'Your tickets stay valid unless you cancel them, but news about them won’t arrive, even if an event is ' +
-        'cancelled. You will no longer be able to see or cancel them here, so save or print them first.',
-      details: html`${commitments.renderForErasure()}<p data-key="records">${otherRecords}</p>`,
+      title: t('erase.question'),
+      text: t('erase.warning'),
+      details: html`${commitments.renderForErasure()}<p data-key="records">${t('erase.otherRecords')}</p>`,
       buttons: html`
-        <button class="main" data-do="erase" ${blockedIf(this.#isBusy)}>Yes, erase them</button>
-        <button class="quiet" data-do="keepContact" ${blockedIf(this.#isBusy)} autofocus>Keep my details</button>`,
+        <button class="main" data-do="erase" ${blockedIf(this.#isBusy)}>${t('erase.yes')}</button>
+        <button class="quiet" data-do="keepContact" ${blockedIf(this.#isBusy)} autofocus
+          >${t('erase.no')}</button>`,
     });
   }
 }

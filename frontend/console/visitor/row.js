@@ -2,11 +2,12 @@
 
 import {about, caption, demand, isBilled, placeOf} from '../common/captions.js';
 import {hasSeveralDays, isPast, slotOf, timeOf, when} from '../common/dates.js';
-import {linkTo} from './eventlink.js';
+import {linkTo} from '../common/keys.js';
+import {formatNumber, rich, t} from '../common/language.js';
 import {html} from '../common/markup.js';
 import {pastTag} from '../common/parts.js';
-import {freeIn} from '../common/seats.js';
-import {count, keyOf, slots} from '../common/words.js';
+import {freeIn, seatCount} from '../common/seats.js';
+import {keyOf, slots, timeOfDay} from '../common/words.js';
 
 /** @typedef {import('../common/session.js').Session} Session */
 /** @typedef {import('../common/types.js').Listed} Listed */
@@ -20,26 +21,39 @@ import {count, keyOf, slots} from '../common/words.js';
  * @param {Extras} extras
  */
 export function row(session, event, date, {button, standing, below}) {
-  const {booked, held = 0} = event;
-  const available = freeIn(event);
-  const capacity = booked + held + available; // categories may leave some seats unsold
-  const free = html`<b>${available.toLocaleString('en')}</b> of ${capacity.toLocaleString('en')} available`;
   const isOver = isPast(event) || session.hasEnded(event);
   const days = (hasSeveralDays(event) || event.date !== date) && html`<b class="lasts">${when(event)}</b>`;
 
   return html`
-    <div class="ev ${isBilled(event) && 'billed'} ${!available && 'full'} ${isOver && 'past'}"
+    <div class="ev ${isBilled(event) && 'billed'} ${!freeIn(event) && 'full'} ${isOver && 'past'}"
       data-key="${keyOf(event)}">
       ${isBilled(event) ? byTitle(session, event, days) : byType(session, event, days)}
-      <span class="seats">
-        <span>${available ? free : html`<b>Full</b>, ${count(capacity, 'seat')}`}</span>
-        <progress max="${capacity}" value="${capacity - available}" aria-hidden="true"></progress>
-        ${standing || (demand(event) && html`<span class="small soft">${demand(event)}</span>`)}
-      </span>
+      ${seatsLeft(event, standing)}
       ${about(session.withClosing(event), session.api.clock.now())}
       ${button || html`<span></span>`}
     </div>
     ${below}`;
+}
+
+/**
+ * seatsLeft shows how full an event is.
+ * @param {Listed} event
+ * @param {unknown} standing replaces the counts of holds and waiting customers
+ */
+export function seatsLeft(event, standing) {
+  const {booked, held = 0} = event;
+  const available = freeIn(event);
+  const capacity = booked + held + available; // categories may leave some seats unsold
+  const words = available ?
+    rich('event.available', {count: available, number: html`<b>${formatNumber(available)}</b>`, capacity}) :
+    html`<b>${t('event.full')}</b>, ${seatCount(capacity)}`;
+
+  return html`
+    <span class="seats">
+      <span>${words}</span>
+      <progress max="${capacity}" value="${capacity - available}" aria-hidden="true"></progress>
+      ${standing || (demand(event) && html`<span class="small soft">${demand(event)}</span>`)}
+    </span>`;
 }
 
 /**
@@ -49,8 +63,9 @@ export function row(session, event, date, {button, standing, below}) {
  */
 function byTitle(session, event, days) {
   const {title, startTime, endTime} = event;
+  const end = endTime && html` <span class="small soft">${t('time.to', {time: timeOfDay(endTime)})}</span>`;
   return html`
-    <span class="hour"><b>${startTime}</b>${endTime && html` <span class="small soft">to ${endTime}</span>`}</span>
+    <span class="hour"><b>${startTime && timeOfDay(startTime)}</b>${end}</span>
     <span class="what">
       <b class="named"><a href="${linkTo(event)}"><bdi>${title}</bdi></a></b>
       <span class="soft">${placeOf(session, event)} ${pastTag(event)}</span>
@@ -73,7 +88,8 @@ function byType(session, event, days) {
     <span class="slot">${time && [slotIcon(slotOf(event)), time]}</span>
     <span class="what">
       <span>${type}${!session.hasOneCity && `, ${session.cityName(event.city)}`} ${pastTag(event)}${days}</span>
-      <span class="id"><a href="${linkTo(event)}">${session.hidesIDs ? 'Details' : event.eventID}</a></span>
+      <span class="id"><a href="${linkTo(event)}"
+        >${session.showsIDOf(event) ? event.eventID : t('event.details')}</a></span>
     </span>`;
 }
 

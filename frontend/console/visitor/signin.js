@@ -3,11 +3,12 @@
 import {accountLabels} from './accountlabels.js';
 import {Api} from '../common/api.js';
 import {Credentials, bearer, signOuts} from '../common/credentials.js';
-import {linkTo} from './eventlink.js';
 import {Failure} from '../common/failure.js';
 import {Sender, nameField, privacyLink} from './guestform.js';
 import {cityOf} from '../common/ids.js';
-import {emailLinkKey, intentKey, wishKey} from './intent.js';
+import {emailLinkKey, intentKey, unfinishedKey, wishKey} from './intent.js';
+import {linkTo} from '../common/keys.js';
+import {rich, t} from '../common/language.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
 import {device, tab} from '../common/storage.js';
@@ -127,8 +128,7 @@ export class SignIn {
     if (this.#proof.link) {
       noteUse(this.#proof.link, true); // it stays ended when a new request frees its address
     }
-    this.sender.failure = new Failure(
-      'This link no longer works in this browser, because you have signed out. Ask for a new code here.', 403);
+    this.sender.failure = new Failure(t('signIn.signedOut'), 403);
     this.#forgetGuest();
   }
 
@@ -206,6 +206,7 @@ export class SignIn {
     device.set(sharedIntentKey, undefined);
     if (eventType && eventID) {
       tab.set(wishKey, linkTo({eventType, eventID}));
+      tab.set(unfinishedKey, intent ? undefined : keyOf({eventType, eventID}));
     }
     this.enter(new Credentials(bearer(granted.token), undefined, this.#stays), '', granted.customerID);
   }
@@ -232,14 +233,13 @@ export class SignIn {
         ${intent && html`
           <p class="note" data-key="intent">
             <b>${intent.label}</b>
-            ${intent.waits ? 'No seat is held yet. Sign in to join the waiting list.' :
-              'No seat is held yet. Sign in to finish booking.'}
+            ${t(intent.waits ? 'signIn.toWait' : 'signIn.toBook')}
           </p>`}
         ${this.sender.render()}
         ${this.#form()}
         ${mayGoBack && html`
           <p data-key="again"><button class="quiet" data-do="startAgain" ${blockedIf(this.sender.busy)}
-            >${this.session.role ? 'Keep my current sign-in' : 'Use another address'}</button></p>`}
+            >${t(this.session.role ? 'signIn.keepCurrent' : 'signIn.otherAddress')}</button></p>`}
       </section>`;
   }
 
@@ -256,8 +256,9 @@ export class SignIn {
       case 'confirm':
         return this.#confirmForm();
       default:
-        return this.sender.failure ? html`<p><button class="main" data-do="useLink">Try again</button></p>` :
-          html`<p class="soft" role="status">Checking your link…</p>`;
+        return this.sender.failure ?
+          html`<p><button class="main" data-do="useLink">${t('signIn.retry')}</button></p>` :
+          html`<p class="soft" role="status">${t('signIn.checking')}</p>`;
     }
   }
 
@@ -265,54 +266,47 @@ export class SignIn {
   #addressForm() {
     return html`
       <form data-submit="sendCode" data-key="address" novalidate>
-        <h2>What is your email address?</h2>
-        <p class="soft">We will send you a code. You don’t need a password. ${privacyLink(this.session)}</p>
+        <h2>${t('signIn.askAddress')}</h2>
+        <p class="soft">${t('signIn.noPassword')} ${privacyLink(this.session)}</p>
         <div>
-          <label class="lab" for="email">Email address</label>
+          <label class="lab" for="email">${t('signIn.address')}</label>
           <input id="email" name="email" type="email" value="${this.#email}" autocomplete="email" required autofocus>
         </div>
-        ${this.#submit('Send me a code')}
+        ${this.#submit(t('signIn.send'))}
       </form>`;
   }
 
   #codeForm() {
     return html`
       <form data-submit="useCode" data-key="code">
-        <h2>${this.mayNotArrive ? 'Your code may not arrive' : 'Check your email'}</h2>
+        <h2>${t(this.mayNotArrive ? 'signIn.mayNotArrive' : 'signIn.checkEmail')}</h2>
         ${this.mayNotArrive && note({
           key: 'budget',
-          title: 'Many people have asked to sign in today, so we may be unable to email you.',
-          text: 'If nothing arrives within a few minutes, ask the organiser to book for you, or try again later. ' +
-            'A code from the last 30 minutes still works.',
+          title: t('signIn.crowded'),
+          text: t('signIn.crowdedAdvice'),
           refused: true,
         })}
-        <p>Enter the code from our message to ${this.#address()}, or open its link. Both work for 30 minutes.</p>
+        <p>${this.#withAddress('signIn.enterCode')}</p>
         <div>
-          <label class="lab" for="code">Code</label>
+          <label class="lab" for="code">${t('signIn.code')}</label>
           <input id="code" name="code" autocomplete="one-time-code" autocapitalize="characters" autocorrect="off"
             spellcheck="false" required autofocus>
         </div>
         ${this.#stayField()}
-        ${this.#submit('Continue')}
-        <p class="soft" role="status">
-          ${this.#isResent ? 'You have asked for another code. Earlier ones still work. If none arrives, try again ' +
-            'later, or ask the organiser.' : 'No message? Check the address, and look in your spam folder.'}
-        </p>
-        <p><button type="button" data-do="resendCode" ${blockedIf(this.sender.busy)}>Send another code</button></p>
+        ${this.#submit(t('page.continue'))}
+        <p class="soft" role="status">${t(this.#isResent ? 'signIn.resent' : 'signIn.noMessage')}</p>
+        <p><button type="button" data-do="resendCode" ${blockedIf(this.sender.busy)}>${t('signIn.resend')}</button></p>
       </form>`;
   }
 
   #nameForm() {
     return html`
       <form data-submit="register" data-key="register">
-        <h2>What is your name?</h2>
+        <h2>${t('signIn.askName')}</h2>
         ${nameField('', true)}
-        <p class="soft">
-          The organiser keeps your name and ${this.#address()} for the guest list, and to send you tickets and news
-          about them. ${privacyLink(this.session)}
-        </p>
+        <p class="soft">${this.#withAddress('signIn.purpose')} ${privacyLink(this.session)}</p>
         ${this.#proof.link && this.#stayField()}
-        ${this.#submit('Continue')}
+        ${this.#submit(t('page.continue'))}
       </form>`;
   }
 
@@ -323,8 +317,8 @@ export class SignIn {
         ><span>${number}<bdi>${name}</bdi>${facts && html` <small>${facts}</small>`}</span></button></p>`);
     return html`
       <form data-key="accounts">
-        <h2>Who is signing in?</h2>
-        <p class="soft">Several guests use ${this.#address()}. Each has their own tickets.</p>
+        <h2>${t('signIn.askWho')}</h2>
+        <p class="soft">${this.#withAddress('signIn.several')}</p>
         ${this.#proof.link && this.#stayField()}
         ${buttons}
       </form>`;
@@ -333,21 +327,23 @@ export class SignIn {
   #confirmForm() {
     return html`
       <form data-submit="acceptLink" data-key="confirm">
-        <h2>Continue as <bdi>${this.#granted?.name || this.#email}</bdi>?</h2>
-        <p class="soft">This link was sent to ${this.#address()}. Continue only if that is your address.</p>
+        <h2>${rich('signIn.confirm', {name: html`<bdi>${this.#granted?.name || this.#email}</bdi>`})}</h2>
+        <p class="soft">${this.#withAddress('signIn.sentTo')}</p>
+        ${this.#granted?.eventID && !this.#intentFor(this.#granted) && html`<p>${t('signIn.thenBook')}</p>`}
         ${this.#stayField()}
-        ${this.#submit('Continue')}
+        ${this.#submit(t('page.continue'))}
       </form>`;
   }
 
-  #address() {
-    return html`<b><bdi>${this.#email}</bdi></b>`;
+  /** @param {TextKey} key */
+  #withAddress(key) {
+    return rich(key, {address: html`<b><bdi>${this.#email}</bdi></b>`});
   }
 
   #stayField() {
     return html`
       <label class="row tick">
-        <input type="checkbox" data-change="stay" ${this.#stays && html`checked`}>Stay signed in on this device
+        <input type="checkbox" data-change="stay" ${this.#stays && html`checked`}>${t('session.stay')}
       </label>`;
   }
 

@@ -1,12 +1,14 @@
 // Tickets to show at the door, on a phone or on paper.
 
 import {isPast} from '../common/dates.js';
+import {bookingsHeading, linkedEvent} from './eventlink.js';
 import {catchFocus, focusOn} from '../common/input.js';
+import {t} from '../common/language.js';
 import {changed, html} from '../common/markup.js';
 import {whoIs} from '../common/names.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
-import {count, keyOf} from '../common/words.js';
+import {keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Booking} Booking */
 
@@ -26,15 +28,15 @@ export class Tickets {
       this.open(button.value ? [button.value] : undefined);
     },
     cancelTicket: (button) => this.#ask(button, {
-      title: `Cancel ticket ${button.value}?`,
-      text: 'Someone else will be able to book the seat immediately. Your other tickets stay valid.',
-      yes: 'Yes, cancel it',
-    }, ['Cancelling', 'DELETE', '']),
+      title: t('ticket.askCancel', {number: button.value}),
+      text: t('ticket.cancelWarning'),
+      yes: t('booking.yesCancel', {count: 1}),
+    }, [t('doing.cancelTicket', {number: button.value}), 'DELETE', '']),
     replaceTicket: (button) => this.#ask(button, {
-      title: `Get a new code for ticket ${button.value}?`,
-      text: 'You keep the seat. The old code stops working, including on printed tickets.',
-      yes: 'Replace the code',
-    }, ['Replacing', 'POST', '/replacements']),
+      title: t('ticket.askReplace', {number: button.value}),
+      text: t('ticket.replaceWarning'),
+      yes: t('ticket.yesReplace'),
+    }, [t('doing.replaceTicket', {number: button.value}), 'POST', '/replacements']),
     print: () => print(),
     programme: () => history.back(),
   };
@@ -54,7 +56,7 @@ export class Tickets {
     const ticket = button.value;
     const body = method === 'POST' ? {} : undefined;
     const act = async () => {
-      await this.view.send(`${doing} ticket ${ticket}`, method, `/v1/tickets/${ticket}${path}`, body);
+      await this.view.send(doing, method, `/v1/tickets/${ticket}${path}`, body);
       catchFocus('.passes h1');
     };
     this.view.question.ask(button, {...words, at: `pass ${ticket}`, act});
@@ -68,13 +70,13 @@ export class Tickets {
   #buttons(booking, {ticket, checkedIn}) {
     const {view} = this;
     const button = (/** @type {string} */ name, /** @type {string} */ words) => html`
-      <button class="quiet" data-do="${name}" value="${ticket}" aria-label="${words}: ticket ${ticket}"
-        ${blockedIf(view.action.busy)}>${words}</button>`;
+      <button class="quiet" data-do="${name}" value="${ticket}" ${blockedIf(view.action.busy)}
+        aria-label="${t('ticket.action', {action: words, number: String(ticket)})}">${words}</button>`;
 
     return view.question.render(`pass ${ticket}`) || (!checkedIn && html`
       <p class="do">
-        ${!view.needsShop(booking) && button('cancelTicket', 'Cancel')}
-        ${view.session.hasPlaces && button('replaceTicket', 'Get a new code')}
+        ${!view.needsShop(booking) && button('cancelTicket', t('booking.cancel'))}
+        ${view.session.hasPlaces && button('replaceTicket', t('ticket.replace'))}
       </p>`);
   }
 
@@ -86,7 +88,7 @@ export class Tickets {
 
     // A link to the current URL would keep the history entry, and so the tickets would stay on the screen.
     addEventListener('click', (event) => {
-      if (this.areShown && /** @type {Element} */ (event.target).closest('a[href="#events"]')) {
+      if (this.areShown && !linkedEvent() && /** @type {Element} */ (event.target).closest('a[href="#events"]')) {
         event.preventDefault();
         history.back();
       }
@@ -126,7 +128,7 @@ export class Tickets {
   #arrive() {
     changed();
     scrollTo(0, 0);
-    focusOn('.passes h1, .bookings h2');
+    focusOn(`.passes h1, ${bookingsHeading}`);
   }
 
   /** @returns {Booking[]} also those to which a removal has moved the shown tickets */
@@ -147,14 +149,15 @@ export class Tickets {
     return html`
       <div class="passes" data-key="passes">
         <div class="head">
-          <h1 tabindex="-1">${bookingFor ? `Tickets for ${whoIs(bookingFor)}` : 'Your tickets'}</h1>
+          <h1 tabindex="-1">${bookingFor ? `Tickets for ${whoIs(bookingFor)}` : t('ticket.heading')}</h1>
           <p class="row">
-            <button class="quiet" data-do="programme">Back to the events</button>
-            <button class="main" data-do="print" ${blockedIf(!this.passes.arePrintable)}>Print</button>
+            <button class="quiet" data-do="programme"
+              >${t(linkedEvent() ? 'page.backToEvent' : 'page.backToEvents')}</button>
+            <button class="main" data-do="print" ${blockedIf(!this.passes.arePrintable)}>${t('ticket.print')}</button>
           </p>
         </div>
         ${news}
-        ${loaded(schedule, 'the tickets', () => this.#list())}
+        ${loaded(schedule, t('load.tickets'), () => this.#list())}
       </div>`;
   }
 
@@ -162,13 +165,13 @@ export class Tickets {
     const number = this.passes.codes()?.length;
     if (!number) {
       const isCertain = !this.view.schedule.failure; // an old schedule lacks the seats that were just booked
-      return isCertain && html`<p class="advice">These seats are no longer booked, so there are no tickets.</p>`;
+      return isCertain && html`<p class="advice">${t('ticket.none')}</p>`;
     }
 
     return html`
       <p class="advice">
-        ${count(number, 'ticket')}. Show ${number === 1 ? 'it' : 'them'} at the door, either on screen or printed.
-        <span class="soft">Each code admits one person, so keep it private.</span>
+        ${t('ticket.advice', {count: number})}
+        <span class="soft">${t('ticket.private')}</span>
       </p>
       ${this.passes.render(this.view.customer)}`;
   }

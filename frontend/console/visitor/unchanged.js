@@ -2,11 +2,10 @@
 
 import {Failure} from '../common/failure.js';
 import {orderPath} from '../common/ids.js';
+import {t} from '../common/language.js';
 import {keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Item} Item */
-
-const outdated = 'The order was changed elsewhere, perhaps in another tab. Review it, then try again.';
 
 /**
  * ifUnchanged returns the steps that send a request only while the order is as the page shows it. From level 4 on, the
@@ -33,7 +32,7 @@ export function ifUnchanged({session, customer, schedule, updates}, id, shown, s
         throw failure;
       }
       if (before && seatsOf(before) !== seatsOf(schedule.value)) { // the user has decided without seeing a booking
-        throw new Failure(outdated, 412);
+        throw new Failure(t('order.outdated'), 412);
       }
     }
     if (!id) {
@@ -43,7 +42,7 @@ export function ifUnchanged({session, customer, schedule, updates}, id, shown, s
     const {order: {state, items, revision}} = await session.api.get(orderPath(customer, id));
     if (state !== shownState || contentOf(items) !== contentOf(shown)) {
       await schedule.refresh();
-      throw new Failure(outdated, 412);
+      throw new Failure(t('order.outdated'), 412);
     }
     if (revision) {
       headers['If-Match'] = `"${revision}"`;

@@ -49,6 +49,9 @@ type File struct {
 
 // Find returns the file that is served as /console/name.
 func Find(name string) (file *File, found bool) {
+	if name == Page {
+		return defaultPage(), true // the bundle has only its template
+	}
 	if file, found = bundled()[name]; !found {
 		file, found = released()[name]
 	}
@@ -87,16 +90,20 @@ var released = sync.OnceValue(func() map[string]*File {
 	archive := must(zip.NewReader(bytes.NewReader(releasedArchive), int64(len(releasedArchive))))
 	files := map[string]*File{}
 	for _, entry := range archive.File {
-		plain := must(fs.ReadFile(archive, entry.Name))
-		files[entry.Name] = &File{
-			Type:  mime.TypeByExtension(path.Ext(entry.Name)),
-			Tag:   tagOf(plain),
-			Plain: func() []byte { return plain },
-			Gzip:  sync.OnceValue(func() []byte { return compress(plain) }),
-		}
+		files[entry.Name] = newPlainFile(mime.TypeByExtension(path.Ext(entry.Name)), must(fs.ReadFile(archive, entry.Name)))
 	}
 	return files
 })
+
+// newPlainFile returns a File whose content is not compressed yet.
+func newPlainFile(mediaType string, plain []byte) *File {
+	return &File{
+		Type:  mediaType,
+		Tag:   tagOf(plain),
+		Plain: func() []byte { return plain },
+		Gzip:  sync.OnceValue(func() []byte { return compress(plain) }),
+	}
+}
 
 func tagOf(content []byte) string {
 	sum := sha256.Sum256(content)
@@ -105,7 +112,7 @@ func tagOf(content []byte) string {
 
 func compress(plain []byte) []byte {
 	var packed bytes.Buffer
-	packer := gzip.NewWriter(&packed)
+	packer := must(gzip.NewWriterLevel(&packed, gzip.BestCompression))
 	_, _ = packer.Write(plain) // writing to a bytes.Buffer cannot fail
 	_ = packer.Close()
 	return packed.Bytes()

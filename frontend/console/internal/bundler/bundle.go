@@ -32,7 +32,8 @@ var staffFolders = []string{"manager", "door", "operator"}
 // lazyScripts are the entry points that the console loads only when it needs them.
 var lazyScripts = []string{"staff.js", "account.js"}
 
-// page has the values for the template index.html. Paths are relative to /console/.
+// page has the values for the template index.html. Paths are relative to /console/. Front ends fill in the fields in
+// double square brackets, which depend on the site and the language.
 type page struct {
 	Icon     string
 	Script   string
@@ -86,17 +87,20 @@ func bundle(sources string) (map[string][]byte, error) {
 // indentation matches the spaces at the start of a line.
 var indentation = regexp.MustCompile(`(?m)^ +`)
 
-// prepareScripts changes the text of scripts before esbuild parses it, in two ways.
+// prepareScripts changes the text of scripts before esbuild parses it, in three ways.
 //
 // It removes indentation. esbuild would keep that inside the templates for markup, where browsers ignore it.
+//
+// It shortens the keys of texts with keysToPositions.
 //
 // It puts all code for visitors into one file. esbuild moves the modules that both console.js and lazyScripts need into
 // chunks of their own. If lazyScripts also import console.js, one chunk has everything, and the entry point only imports
 // it. The page then skips the entry point, which saves every visitor a request.
 func prepareScripts() api.Plugin {
+	shorten := keysToPositions()
 	load := func(file api.OnLoadArgs) (api.OnLoadResult, error) {
 		source, err := os.ReadFile(file.Path)
-		text := indentation.ReplaceAllString(string(source), "")
+		text := shorten.Replace(indentation.ReplaceAllString(string(source), ""))
 		if slices.Contains(lazyScripts, filepath.Base(file.Path)) {
 			text += "import './console.js';"
 		}
@@ -175,7 +179,7 @@ func optionsFor(sources string, entryPoints ...string) api.BuildOptions {
 		MinifyIdentifiers: true,
 		MinifySyntax:      true,
 		Loader:            map[string]api.Loader{".svg": api.LoaderCopy},
-		Plugins:           []api.Plugin{stylesAsText(sources), prepareScripts()},
+		Plugins:           []api.Plugin{stylesAsText(sources), prepareScripts(), englishTexts()},
 	}
 }
 

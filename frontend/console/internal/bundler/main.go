@@ -44,7 +44,7 @@ func run(sources, output string) error {
 	if err != nil {
 		return err
 	}
-	list, err := checksums(os.DirFS(sources))
+	list, err := checksums(sources)
 	if err != nil {
 		return err
 	}
@@ -75,17 +75,25 @@ func empty(output string) error {
 }
 
 // checksums lists everything that can change the bundle, including this program, in the format of sha256sum.
-func checksums(sources fs.FS) (list []byte, err error) {
-	err = fs.WalkDir(sources, ".", func(name string, _ fs.DirEntry, err error) error {
+func checksums(sources string) (list []byte, err error) {
+	add := func(name string) error {
+		content, err := os.ReadFile(filepath.Join(sources, name))
+		list = fmt.Appendf(list, "%x  %s\n", sha256.Sum256(content), name)
+		return err
+	}
+
+	err = fs.WalkDir(os.DirFS(sources), ".", func(name string, _ fs.DirEntry, err error) error {
 		isSource := slices.Contains([]string{".html", ".js", ".css", ".svg"}, path.Ext(name))
 		isBundler := strings.HasPrefix(name, "internal/bundler/") && path.Ext(name) == ".go"
 		if err != nil || !isSource && !isBundler {
 			return err
 		}
-		content, err := fs.ReadFile(sources, name)
-		list = fmt.Appendf(list, "%x  %s\n", sha256.Sum256(content), name)
-		return err
+		return add(name)
 	})
+	if err != nil {
+		return nil, err
+	}
+	err = add(englishCatalogue)
 	return list, err
 }
 
