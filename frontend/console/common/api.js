@@ -4,7 +4,7 @@ import {Clock} from './clock.js';
 import {Connection} from './connection.js';
 import {zonesIn} from './ended.js';
 import {Failure} from './failure.js';
-import {isEnglish, locale, t} from './language.js';
+import {isEnglish, t} from './language.js';
 import {explain} from './reasons.js';
 import {deadline, either} from './time.js';
 
@@ -183,11 +183,10 @@ export class Api {
   async #send(method, path, proof, {body, file, headers, signal, as}) {
     const isDownload = typeof as === 'function';
     const takesLong = isDownload || as === 'stream';
-    const language = {'Accept-Language': locale()}; // a sign-in message follows it
     try {
       return await connection.fetch(new URL(`.${path}`, root), {
         method,
-        headers: {...proof, ...language, ...headers, ...(body && {'Content-Type': 'application/json'})},
+        headers: {...proof, ...headers, ...(body && {'Content-Type': 'application/json'})},
         body: file ?? (body && JSON.stringify(body)),
         cache: 'no-store',
         signal: either(this.ended, signal, takesLong ? undefined : deadline(file && fileTimeout)),

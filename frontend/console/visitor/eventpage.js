@@ -20,6 +20,7 @@ import {keyOf} from '../common/words.js';
  * @typedef {object} Parts What the view has rendered for either kind of page.
  * @property {unknown} answer the choice of seats, or a rejection
  * @property {unknown} invitation for somebody who can't book yet
+ * @property {boolean} isEvident a list of the customer's seats makes the outcome of the last request clear
  */
 
 /** EventPage has one prominent button, which does the next thing that the guest can do about the event. */
@@ -79,11 +80,13 @@ export class EventPage {
    * @param {Listed} event
    * @param {Parts} parts
    */
-  #event(event, {answer, invitation}) {
+  #event(event, {answer, invitation, isEvident}) {
     const {view, session} = this;
     const times = timesOf(event) && html`<span class="times">${timesOf(event)}</span>`;
     const place = placeOf(session, event);
     const sales = salesWindow(session.withClosing(event), session.api.clock.now());
+    // After a cancellation, or a booking of another event, the page has no seats that could show the outcome.
+    const needsNoWords = isEvident && (view.action.state === 'sending' || this.#isInvolvedIn(event));
 
     return html`
       <header data-key="header">
@@ -97,7 +100,8 @@ export class EventPage {
         ${this.#ownSeats(event)}
         ${this.#offer(event)}
         ${answer}
-        ${view.action.state !== 'refused' && outcome(view.action)}
+        ${view.action.state !== 'refused' && html`
+          <div class="result ${needsNoWords && 'gone'}" data-key="result">${outcome(view.action)}</div>`}
         ${sales && html`<p class="small soft" data-key="sales">${sales}</p>`}
       </div>
       ${event.description && html`<div class="prose" data-key="description">${description(event.description)}</div>`}
@@ -108,6 +112,12 @@ export class EventPage {
         </p>
         ${invitation}
       </footer>`;
+  }
+
+  /** @param {Listed} event */
+  #isInvolvedIn(event) {
+    const {view} = this;
+    return Boolean(view.bookingOf(event) ?? view.claims.holdOn(event) ?? view.claims.waitOn(event));
   }
 
   /** @param {Listed} event */
@@ -126,7 +136,7 @@ export class EventPage {
    */
   #offer(event) {
     const {view} = this;
-    const isInvolved = view.bookingOf(event) || view.claims.holdOn(event) || view.claims.waitOn(event);
+    const isInvolved = this.#isInvolvedIn(event);
     if (isInvolved) {
       tab.set(unfinishedKey, undefined);
     }

@@ -584,13 +584,13 @@ export class EventsView {
       this.swapping && this.#swapBar(this.swapping),
     ];
     const invitation = !this.customer && !actsForOthers && invitationFor(this.session);
+    const showsEffect = state === 'done' && !isLate && this.schedule.state !== 'failed';
+    const isEvident = (state === 'sending' && !failure) || showsEffect;
     if (linkedEvent()) {
-      return html`${whoBooks}${this.eventPage.render({answer, invitation})}`;
+      return html`${whoBooks}${this.eventPage.render({answer, invitation, isEvident})}`;
     }
 
     const hasRow = this.listing.events.value?.events.some((event) => keyOf(event) === this.askedAt);
-    const showsEffect = state === 'done' && !isLate && this.schedule.state !== 'failed';
-    const isEvident = (state === 'sending' && !failure) || showsEffect;
     const listing = this.listing.render((event) => ({
       button: choicesFor(this, event),
       standing: this.claims.standing(event),

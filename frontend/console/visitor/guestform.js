@@ -1,7 +1,7 @@
 // What the forms for guests share.
 
 import {Failure, asFailure} from '../common/failure.js';
-import {t} from '../common/language.js';
+import {locale, t} from '../common/language.js';
 import {changed, html} from '../common/markup.js';
 import {note} from '../common/parts.js';
 
@@ -33,7 +33,8 @@ export class Sender {
     this.busy = true;
     this.failure = undefined;
     changed();
-    const answer = await this.api.ask(method, path, {body}).catch(asFailure);
+    const headers = {'Accept-Language': locale()}; // a sign-in message follows the page, which the browser may not
+    const answer = await this.api.ask(method, path, {body, headers}).catch(asFailure);
     this.busy = false;
     this.failure = answer instanceof Failure ? answer : undefined;
     return this.failure || this.api.ended.aborted ? undefined : answer;

@@ -8,7 +8,7 @@ import {Sender, nameField, privacyLink} from './guestform.js';
 import {cityOf} from '../common/ids.js';
 import {emailLinkKey, intentKey, unfinishedKey, wishKey} from './intent.js';
 import {linkTo} from '../common/keys.js';
-import {rich, t} from '../common/language.js';
+import {isEnglish, rich, t} from '../common/language.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
 import {device, tab} from '../common/storage.js';
@@ -148,6 +148,9 @@ export class SignIn {
     this.#email = email;
     this.#isResent = false;
     const accepted = await this.sender.send('POST', '/v1/sign-ins', {email, ...intent?.event});
+    if (this.sender.failure?.code === 'malformed_request' && !isEnglish()) { // in English, the server names the mistake
+      this.sender.failure.message = t('signIn.invalidAddress');
+    }
     if (accepted) {
       allowAgain(email); // the new link must work
       this.mayNotArrive = Boolean(accepted.warning);
