@@ -19,7 +19,7 @@ import (
 // A sentence that only the catalogue of its language has.
 const (
 	englishSentence = "Each code admits one person"
-	frenchSentence  = "Chaque code donne accès à une personne"
+	frenchSentence  = "Chaque code est valide pour une seule personne"
 )
 
 // TestChoiceOfLanguage checks which language a page has, and what that makes the browser download.

@@ -67,11 +67,11 @@ func TestFrenchDatesAndTimes(t *testing.T) {
 	firstOfMarch := dems.Date{Year: 27, Month: 3, Day: 1}
 	sevenPM := dems.NewTimeOfDay(19, 0)
 	for want, event := range map[string]Event{
-		"le samedi 14 juin 2031 de 9 h 30 à 12 h":         seminar,
-		"le lundi 1er mars 2027 à 19 h":                   eventFor("seminar/MTL:x", dems.Details{Date: firstOfMarch, StartTime: sevenPM}),
-		"le samedi 14 juin 2031 à 0 h 05":                 eventFor("seminar/MTLM140631", dems.Details{StartTime: dems.NewTimeOfDay(0, 5)}),
-		"le samedi 14 juin 2031 en soirée":                eventFor("seminar/MTLE140631", dems.Details{}),
-		"le samedi 14 juin 2031 en matinée, jusqu’à 19 h": eventFor("seminar/MTLM140631", dems.Details{EndTime: sevenPM}),
+		"le samedi 14 juin 2031 de 9 h 30 à 12 h":            seminar,
+		"le lundi 1er mars 2027 à 19 h":                      eventFor("seminar/MTL:x", dems.Details{Date: firstOfMarch, StartTime: sevenPM}),
+		"le samedi 14 juin 2031 à 0 h 05":                    eventFor("seminar/MTLM140631", dems.Details{StartTime: dems.NewTimeOfDay(0, 5)}),
+		"le samedi 14 juin 2031 en soirée":                   eventFor("seminar/MTLE140631", dems.Details{}),
+		"le samedi 14 juin 2031 en avant-midi, jusqu’à 19 h": eventFor("seminar/MTLM140631", dems.Details{EndTime: sevenPM}),
 		"du samedi 14 juin 2031 à 19 h au lundi 16 juin 2031": eventFor("seminar/MTL:x",
 			dems.Details{Date: june(14), StartTime: sevenPM, EndDate: june(16)}),
 	} {
