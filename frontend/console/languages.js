@@ -10,8 +10,11 @@ import {device} from './common/storage.js';
 /** choiceKey includes the page's path, because one host may serve several sites. */
 const choiceKey = `dems-language ${location.pathname}`;
 
+const data = /** @type {HTMLElement} */ (document.getElementById('language'));
+data.remove(); // its texts are not content of the page
+
 /** @type {{code: string, offered: {code: string, name: string}[], texts: Catalogue}} */
-const page = JSON.parse(document.getElementById('language')?.textContent ?? '');
+const page = JSON.parse(data.textContent ?? '');
 
 /** @type {Catalogue | undefined} */
 let current;

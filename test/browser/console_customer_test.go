@@ -194,8 +194,8 @@ func testPageEmptyTypes(_ *testing.T, p *consoleProxy) {
 
 	// A link leads to a past event. No setting closes its sales, so it can be booked.
 	w.runScript(`location.hash = '#events/seminar/TORM100519'`)
-	w.has(1, `[id="2019-05-10"] .ev`)
-	w.has(1, `[id="2019-05-10"] .ev [data-do=book]`)
+	w.showsIn(".event header", "10 May 2019")
+	w.has(1, ".event [data-do=book]")
 }
 
 // testPageNextUser changes the user in the middle of a swap that is being retried.

@@ -42,7 +42,7 @@ func testPageCutChanges(t *testing.T, p *consoleProxy) {
 
 		want := "3 changes" // the event and its two bookings
 		if proxy.HasCut() {
-			want = "The response from the server was incomplete."
+			want = "network.incomplete" // the key of the message, since these modules have no catalogue
 		}
 		if got := evaluate[string](w, `outcome`); got != want {
 			t.Errorf("%v: %s", proxy, got)

@@ -147,6 +147,7 @@ func illustrateHall(p *consoleProxy, w *window) {
 	w.screenshotForManual("box-office/programme.png", 1280, 640)
 	w.goToFragment("events/" + guideHamlet)
 	w.has(1, eventRow)
+	w.screenshotForManual("box-office/event.png", 390, 640)
 	w.pressNamed("Choose seats")
 	for place := 9; place <= 11; place++ {
 		w.pressOn(fmt.Sprintf(`[aria-label="Stalls, row J, seat %d, available"]`, place))

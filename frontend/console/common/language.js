@@ -52,7 +52,7 @@ export function t(key, values) {
  * @returns {unknown[]}
  */
 export function rich(key, values = {}) {
-  const entry = entries[key];
+  const entry = entries[key] ?? key; // a module that a test loads by itself has no catalogue
   const sentence = typeof entry === 'string' ? entry : entry[pluralRules.select(Number(values.count))] ?? entry.other;
   return String(sentence).split(/\{(\w+)\}/).map((part, index) => {
     const value = index % 2 === 1 ? values[part] ?? `{${part}}` : part;
