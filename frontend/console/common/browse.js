@@ -5,6 +5,9 @@ import {Failure, asFailure} from './failure.js';
 import {cityOf, isOwn} from './ids.js';
 import {keyOf} from './words.js';
 
+/** pageAge is how many milliseconds a page of events can lag behind a change. */
+export const pageAge = 1000;
+
 /** searchPageSize is small, because a search usually finds one of the first events. */
 const searchPageSize = 100;
 

@@ -1,7 +1,9 @@
 // The terms of sale of a customer's events. A schedule does not have them, and the listing has only one page.
 
+import {pageAge} from './browse.js';
 import {Failure, asFailure} from './failure.js';
 import {lastTouch} from './polling.js';
+import {pause} from './time.js';
 import {keyOf} from './words.js';
 
 /** lifetime is for how many milliseconds terms are cached. They are looked up again only if the page is in use. */
@@ -45,7 +47,12 @@ export class KnownTerms {
    * @param {AbortSignal} signal
    */
   async #lookUp({eventType, eventID}, signal) {
-    const page = await this.api.get('/v1/events', {eventType, eventID}, signal).catch(asFailure);
+    const read = () => this.api.get('/v1/events', {eventType, eventID}, signal).catch(asFailure);
+    let page = await read();
+    if (page.events?.length === 0) { // the page can be older than the event, which would then pass for a free one
+      await pause(pageAge);
+      page = await read();
+    }
     if (!(page instanceof Failure)) {
       this.#learn({eventType, eventID}, page.events[0] ?? {});
     }

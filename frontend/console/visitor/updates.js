@@ -1,14 +1,12 @@
 // Keeping the customer's view up to date with as few requests as possible.
 
+import {pageAge} from '../common/browse.js';
 import {isIdle, paces, poll} from '../common/polling.js';
 import {asFailure} from '../common/failure.js';
 import {eventWith, scheduleWith} from './merge.js';
 import {preloadPlans} from './preload.js';
 import {pause} from '../common/time.js';
 import {keyOf} from '../common/words.js';
-
-/** pageAge is how many milliseconds a page of events can lag behind a change. */
-const pageAge = 1000;
 
 /** rush is for how many milliseconds before and after sales open a crowd returns to its idle pages. */
 const rush = {before: 120_000, after: 600_000};
