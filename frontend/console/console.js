@@ -1,6 +1,5 @@
 // The frame of the console: which view is shown, and to whom.
 
-import './common/commitments.js'; // staff.js and account.js would otherwise share a file, which doors don't store
 import {Credentials, bearer, signOuts} from './common/credentials.js';
 import {linkedEvent} from './visitor/eventlink.js';
 import {EventsView} from './visitor/events.js';
@@ -249,13 +248,14 @@ class Frame {
     const roleName = role === 'customer' ? t('session.customer') : role;
     const somebody = isAccount ? html`<b dir="auto">${ownName || t('session.account')}</b>` :
       html`<b title="${user}">${user}</b> <span class="soft">${roleName}</span>`;
+    const hasSwitch = !offered; // another page would lose the link's token
     const current = (/** @type {string} */ name) => this.views[name] === this.shown && html`aria-current="page"`;
     return html`
       ${siteName ? html`<a class="brand venue" href="#${this.#home()}"><bdi>${siteName}</bdi></a>` : html`
         <a class="brand" href="#${this.#home()}" aria-label="DEMS">${mark(nodes)} DEMS</a>`}
       <nav aria-label="${t('page.menu')}">${this.#tabs().map((name) => html`
         <a data-key="${name}" href="#${name}" ${current(name)}>${this.views[name].title}</a>`)}</nav>
-      ${languageSwitch()}
+      ${hasSwitch && languageSwitch()}
       ${identity.value && html`
         <a class="me" href="#who" ${current('who')}>
           ${role ? somebody : nobody}

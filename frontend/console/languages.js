@@ -3,12 +3,15 @@
 import {hallWords} from './common/hallwords.js';
 import {locale, t, useCatalogue} from './common/language.js';
 import {html} from './common/markup.js';
-import {device} from './common/storage.js';
+import {device, tab} from './common/storage.js';
 
 /** @typedef {Record<string, import('./common/language.js').Entry>} Catalogue */
 
 /** choiceKey includes the page's path, because one host may serve several sites. */
 const choiceKey = `dems-language ${location.pathname}`;
+
+/** stateKey carries history.state to the page in the other language, so that a reload keeps the tickets open. */
+const stateKey = 'dems-history';
 
 const data = /** @type {HTMLElement} */ (document.getElementById('language'));
 data.remove(); // its texts are not content of the page
@@ -31,7 +34,7 @@ export function isLeavingForLanguage() {
       device.set(choiceKey, asked);
     }
     address.searchParams.delete('lang'); // whoever is sent this address gets their own language
-    history.replaceState(history.state, '', address);
+    history.replaceState(tab.take(stateKey) ?? history.state, '', address);
     return false;
   }
 
@@ -40,6 +43,7 @@ export function isLeavingForLanguage() {
     return false;
   }
 
+  tab.set(stateKey, history.state);
   address.searchParams.set('lang', preferred);
   location.replace(address);
   return true;

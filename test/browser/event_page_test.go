@@ -5,9 +5,15 @@ package browser
 import (
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"dems/frontend/rest"
+	"dems/test/testmail"
 )
 
 // prominentButtons is a script that counts the buttons that are filled with the colour of the text.
@@ -24,7 +30,7 @@ func (w *window) expectOneProminent(selector string) {
 // TestEventPage opens the links of events as guests do.
 func TestEventPage(t *testing.T) {
 	t.Parallel()
-	s := startGuestSite(t, "--site-name", "Harbour <Seminars>")
+	s := startGuestSite(t, "--site-name", "Harbour <Seminars>", "--languages", "en,fr")
 	put := func(path, body string) { s.manage(http.MethodPut, "/v1/events/seminar/"+path, body) }
 	put("TOR:pottery", `{"title":"Pottery","date":"2093-06-11","capacity":9}`)
 	put("TOR:sky", fmt.Sprintf(`{"title":"Night <i>Sky</i>","date":"2093-06-12","startTime":"19:30","venue":"Pier 4, Toronto",
@@ -34,6 +40,7 @@ func TestEventPage(t *testing.T) {
 	t.Run("stranger", func(t *testing.T) { testEventPageOfStranger(s.in(t)) })
 	t.Run("returning guest", func(t *testing.T) { testEventPageComesFirst(s.in(t)) })
 	t.Run("link in another browser", func(t *testing.T) { testLinkSaysWhatIsLeft(s.in(t)) })
+	t.Run("switch", func(t *testing.T) { testSwitchInMidBooking(s.in(t)) })
 	t.Run("expired staff", func(t *testing.T) { testStaffAreToldHowToSignIn(s.in(t)) })
 }
 
@@ -78,6 +85,7 @@ func testEventPageComesFirst(s guestSite) {
 	w.clickOn("[data-do=book]")
 	w.click("Back to the event")
 	w.expectOneProminent("[data-do=tickets]")
+	w.waitUntil(`document.activeElement.matches('h1')`)
 	w.has(0, "[data-do=swap]")
 	w.click("All events and your bookings")
 	w.has(2, bookingCard)
@@ -99,6 +107,32 @@ func testLinkSaysWhatIsLeft(s guestSite) {
 	other.lacks("nothing is booked yet")
 }
 
+// testSwitchInMidBooking changes to French in an English browser, after the guest has chosen her event.
+func testSwitchInMidBooking(s guestSite) {
+	w := s.openPhone(s.url + "/#events/seminar/TOR:sky")
+	w.clickOn("[data-do=book]")
+	w.showsIn(".account .note", "Fri 12 Jun")
+	w.click("Français")
+	w.showsIn(".account .note", "ven. 12 juin")
+
+	s.register(w, "eve@example.org", "Ève")
+	first := slices.IndexFunc(s.delivered(), func(message testmail.Message) bool { return message.To == "eve@example.org" })
+	if page := s.delivered()[first].HTML; !strings.Contains(page, `lang="fr`) || strings.Contains(page, `lang="en`) {
+		s.t.Errorf("the sign-in message is not in French alone: %s", page)
+	}
+
+	// A reload asks for the browser's language first.
+	w.has(1, ticketCard)
+	w.runScript(`window.isOld = true`)
+	w.do(chromedp.Reload())
+	w.waitUntil(`!window.isOld && document.documentElement.lang === 'fr'`)
+	w.has(1, ticketCard)
+
+	w.goToFragment("token=" + s.manager.Token)
+	w.has(1, "[data-submit=accept]")
+	w.has(0, ".languages") // the switch would lose the token
+}
+
 // testStaffAreToldHowToSignIn uses a manager's token with a wrong signature, which is rejected like an expired one.
 func testStaffAreToldHowToSignIn(s guestSite) {
 	const advice = "Staff need a new sign-in link"
@@ -115,4 +149,75 @@ func testStaffAreToldHowToSignIn(s guestSite) {
 	w.auditLayouts("staff-expired", "body")
 	w.clickOn("details summary")
 	w.hasOnScreen("#email")
+}
+
+// TestEventPageBesideOthers brings other events, and failures, onto the page of one event.
+func TestEventPageBesideOthers(t *testing.T) {
+	t.Parallel()
+	browser := startBrowser(t)
+	const full, later = "seminar/TOR:full", "seminar/TOR:later"
+	for name, run := range map[string]func(*consoleProxy, *window){
+		"the next event is named": func(_ *consoleProxy, w *window) {
+			w.goToFragment("events/" + full)
+			w.clickOn("[data-do=next]")
+			w.expectOneProminent("[data-key=offer]")
+			w.clickOn("[data-key=offer]")
+			w.showsIn(".chooser", "Later")
+		},
+		"an order of other events": func(p *consoleProxy, w *window) {
+			p.putEvent("seminar/TOR:third", eventFields{"title": "Third", "date": "2033-06-13", "capacity": 9})
+			p.holdOrder(visitor, "console-1", orderItem("seminar/TOR:third", 1, noCategory))
+			w.has(1, ".order")
+			w.goToFragment("events/" + later)
+			w.expectOneProminent(".event [data-do=book]")
+			w.has(0, "[data-do=confirmOrder]")
+			w.click("Go to the order")
+			w.has(1, "[data-do=confirmOrder]")
+		},
+		"removed while seats are chosen": func(p *consoleProxy, w *window) {
+			w.goToFragment("events/" + later)
+			w.clickOn(".event [data-do=book]")
+			w.has(1, ".chooser")
+			p.mustSend(clerk, http.MethodDelete, "/v1/events/"+later, "")
+			w.showsIn("h1", "Event not found")
+			w.has(0, ".chooser")
+		},
+		"a paid event that is newer than the cached list": func(p *consoleProxy, w *window) {
+			const paid = "seminar/TOR:paid"
+			p.putEvent(paid, eventFields{"title": "Paid", "date": "2033-06-13", "capacity": 9, "paid": true})
+			p.mustSend(clerk, http.MethodPost, "/v1/customers/"+visitor+"/bookings", `{"eventType":"seminar","eventID":"TOR:paid"}`)
+			var lookups atomic.Int32
+			p.on("GET /v1/events[?]", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+				if r.URL.Query().Get("eventID") == "" || lookups.Add(1) == 1 {
+					answerWith(http.StatusOK, "application/json", `{"events":[]}`)(w, r, frontEnd)
+					return
+				}
+				frontEnd.ServeHTTP(w, r)
+			})
+			w.do(chromedp.Reload())
+			w.showsIn(bookingCard, "contact the seller")
+			w.has(0, "[data-do=cancel]")
+		},
+		"tickets without the list of events": func(p *consoleProxy, w *window) {
+			p.book(visitor, later)
+			p.on("GET /v1/events[?]", answerProblem(http.StatusServiceUnavailable, "unavailable"))
+			w.goToFragment("events/" + later)
+			w.do(chromedp.Reload())
+			w.showsIn("h1", "Later")
+			w.has(1, ".event [role=alert]")
+			w.clickOn("[data-do=tickets]")
+			w.has(1, ticketCard)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := startConsoleProxy(t, browser, rest.Config{})
+			p.upgradeCluster()
+			p.putEvent(full, eventFields{"title": "Full", "date": "2033-06-11", "capacity": 1})
+			p.putEvent(later, eventFields{"title": "Later", "date": "2033-06-12", "capacity": 9, "seatsPerCustomer": 2})
+			p.book("TORC:first", full)
+			w := p.open(visitor, phoneWidth)
+			w.shows("Later")
+			run(p, w)
+		})
+	}
 }

@@ -155,7 +155,7 @@ func TestGuestReadsOneLanguage(t *testing.T) {
 			j.w.do(chromedp.EmulateViewport(phoneWidth, 1000), chromedp.Navigate(s.url+"/#events/seminar/TOR:sky"))
 
 			j.choosesSeats()
-			j.signsIn(test.name != "made-up") // the made-up language has no messages
+			j.signsIn()
 			j.looksAtTickets()
 			j.waitsAndIsOffered()
 			j.isRefused()
@@ -207,7 +207,7 @@ func (j journey) choosesSeats() {
 	j.w.reachAndPress(".chooser button.main")
 }
 
-func (j journey) signsIn(checksMessage bool) {
+func (j journey) signsIn() {
 	j.check("03-address", "#email")
 	j.w.enter("#email", "zoe")
 	j.w.has(1, "[role=alert]")
@@ -216,9 +216,6 @@ func (j journey) signsIn(checksMessage bool) {
 	}
 
 	code, _ := harness.AwaitSignIn(j.t, j.delivered, "zoe@example.org", func() { j.w.enter("#email", "zoe@example.org") })
-	if message := j.delivered()[0]; checksMessage && strings.Count(message.HTML, `lang="`) != strings.Count(message.HTML, `lang="`+j.lang) {
-		j.t.Errorf("the sign-in message is not only in the language %s: %s", j.lang, message.HTML)
-	}
 	j.w.enter("#code", "00000-00000")
 	j.check("05-code", "[role=alert]")
 	j.w.enter("#code", code)

@@ -113,6 +113,11 @@ export class Action {
     signal.addEventListener('abort', () => this.dismiss());
   }
 
+  /** @returns {boolean} whether the user is a member of the public, to whom the API's own texts mean little */
+  get isForPublic() {
+    return this.#session.hidesIDs;
+  }
+
   /** @returns {boolean} whether the forms are blocked */
   get busy() {
     return this.state === 'sending' || this.isInDoubt;

@@ -57,7 +57,7 @@ export function loaded({value, failure}, what, show) {
  * outcome shows the state of an action. The view handles dismiss and unblock.
  * @param {Action} action
  */
-export function outcome({state, order, failure, result, isLate, isMissing}) {
+export function outcome({state, order, failure, result, isLate, isMissing, isForPublic}) {
   const key = 'outcome';
   const unknown = t('outcome.unknown', {what: order?.what});
   const leave = (/** @type {boolean} */ takesFocus) => html`
@@ -73,7 +73,7 @@ export function outcome({state, order, failure, result, isLate, isMissing}) {
       return note({key, ...result, buttons: isLate && leave(false)});
     case 'refused': {
       const title = t(failure?.isOutage ? 'outcome.failed' : 'outcome.rejected');
-      const reason = failure && reasonFor(failure);
+      const reason = failure && reasonFor(failure, isForPublic);
       const text = isLate ? labelled(order?.what, reason) : reason;
       return note({key, title, text, refused: true, buttons: leave(true)});
     }

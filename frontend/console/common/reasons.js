@@ -30,7 +30,7 @@ const reasons = {
 };
 
 /**
- * translations replace the details of the other errors that a guest can meet, on a page that is not in English.
+ * translations replace the details of the other errors that a guest can meet. Staff get the details.
  * @type {Record<string, TextKey | undefined>}
  */
 const translations = {
@@ -50,9 +50,10 @@ const translations = {
 /**
  * reasonFor says why a booking or another change was rejected.
  * @param {import('./failure.js').Failure} failure
+ * @param {boolean} isForPublic
  */
-export function reasonFor({code, message}) {
-  const key = reasons[code];
+export function reasonFor({code, message}, isForPublic) {
+  const key = reasons[code] ?? (isForPublic ? translations[code] : undefined);
   return key ? t(key) : message;
 }
 

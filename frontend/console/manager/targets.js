@@ -36,7 +36,8 @@ export class Targets {
 
   /** @param {string} key of an offered event, or empty */
   choose(key) {
-    this.chosen = this.#offered().find((event) => keyOf(event) === key) ?? null;
+    // An event that has just left the list must not turn into the cluster's own choice.
+    this.chosen = key ? this.#offered().find((event) => keyOf(event) === key) : null;
   }
 
   /**

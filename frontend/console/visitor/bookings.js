@@ -131,8 +131,9 @@ function buttons(view, booking) {
     <button class="quiet" data-do="calendar" value="${key}" aria-label="${labelled(t('booking.toCalendar'), label)}"
       >${t('booking.toCalendar')}</button>`;
   const show = t('booking.show', {count: booking.tickets?.length ?? 0});
+  const isNextStep = isLinked(booking) && !view.chooser.event && !view.claims.holdOn(booking);
   const toTickets = booking.tickets && html`
-    <button class="${isLinked(booking) ? 'main' : 'quiet'} show" data-key="tickets" data-do="tickets" value="${key}"
+    <button class="${isNextStep ? 'main' : 'quiet'} show" data-key="tickets" data-do="tickets" value="${key}"
       aria-label="${labelled(show, label)}">${show}</button>`;
   const toMore = view.mayAddTo(booking) && html`
     <button class="quiet" data-key="more" data-do="more" value="${key}" ${blockedIf(view.action.busy)}

@@ -1,7 +1,7 @@
 // The choice of a category and a quantity, or of seats on the map, and of ticket types, for events that have them.
 
 import {howToBuy} from '../common/buying.js';
-import {linkedEvent} from './eventlink.js';
+import {isLinked, linkedEvent} from './eventlink.js';
 import {focusOn} from '../common/input.js';
 import {t} from '../common/language.js';
 import {html} from '../common/markup.js';
@@ -247,7 +247,7 @@ export class Chooser {
     return html`
       <form class="note chooser" data-key="chooser ${keyOf(event)}" data-input="party" data-submit="chosen"
         aria-label="${t('chooser.label')}" tabindex="-1">
-        <p><b>${t('chooser.heading')}</b>${!linkedEvent() && `${view.label(event)}.`}</p>
+        <p><b>${t('chooser.heading')}</b>${!isLinked(event) && `${view.label(event)}.`}</p>
         ${this.picks.render()}
         <fieldset class="best" data-key="best" ${areMade && html`disabled`}>
           ${this.#categoryField(event)}${this.#quantities(event)}${event.plan && party.seats > 1 && apartField()}

@@ -5,20 +5,22 @@ import {placeOf, salesWindow, timesOf} from '../common/captions.js';
 import {choicesFor} from './choices.js';
 import {daysSpelledOut} from '../common/dates.js';
 import {description} from './description.js';
-import {linkedEvent} from './eventlink.js';
+import {isLinked, linkedEvent} from './eventlink.js';
 import {unfinishedKey} from './intent.js';
 import {t} from '../common/language.js';
 import {html} from '../common/markup.js';
 import {loaded, note, outcome, pastTag} from '../common/parts.js';
 import {seatsLeft} from './row.js';
+import {seatsIn} from '../common/seats.js';
 import {tab} from '../common/storage.js';
 import {keyOf} from '../common/words.js';
 
-/** @typedef {import('../common/types.js').Listed} Listed */
+/** @typedef {import('../common/types.js').Captioned} Captioned */
 
 /**
  * @typedef {object} Parts What the view has rendered for either kind of page.
- * @property {unknown} answer the choice of seats, or a rejection
+ * @property {unknown} chooser
+ * @property {unknown} refusal
  * @property {unknown} invitation for somebody who can't book yet
  * @property {boolean} isEvident a list of the customer's seats makes the outcome of the last request clear
  */
@@ -36,9 +38,24 @@ export class EventPage {
     this.session = view.session;
   }
 
+  get #ownClaims() {
+    const {schedule, claims} = this.view;
+    return [...schedule.value?.bookings ?? [], ...claims.holds, ...claims.waits];
+  }
+
+  /**
+   * linked returns the event. Until that has loaded, the guest's own seats supply its details, so that a busy server
+   * can't keep her from her tickets.
+   * @returns {Captioned | undefined}
+   */
+  get #linked() {
+    const page = this.view.listing.events.value;
+    return linkedEvent() && (page ? page.events[0] : this.#ownClaims.find(isLinked));
+  }
+
   /** @returns {string | undefined} nothing unless the page shows an event */
   get heading() {
-    const event = linkedEvent() && this.view.listing.events.value?.events[0];
+    const event = this.#linked;
     return event && (event.title ?? this.session.typeLabel(event.eventType));
   }
 
@@ -60,27 +77,25 @@ export class EventPage {
   /** @param {Parts} parts */
   render(parts) {
     const {view} = this;
-    const bookings = view.schedule.value?.bookings ?? [];
-    const hasOthers = [...bookings, ...view.claims.holds, ...view.claims.waits].some((one) => !view.concerns(one));
-    const show = (/** @type {import('../common/types.js').EventPage} */ {events: [event]}) => {
-      return event ? this.#event(event, parts) : html`
-        <h1 tabindex="-1">${t('event.notFound')}</h1>
-        <p>${t('event.notFoundCause')}</p>
-        ${view.news.render()}${parts.answer}${view.action.state !== 'refused' && outcome(view.action)}`;
-    };
+    const event = this.#linked;
+    const {events} = view.listing;
+    const hasOthers = !this.#ownClaims.every(isLinked);
+    const notFound = () => !event && html`
+      <h1 tabindex="-1">${t('event.notFound')}</h1><p>${t('event.notFoundCause')}</p>`;
 
     return html`
       <article class="event" data-key="event">
         <p class="back"><a href="#events">${t(hasOthers ? 'event.allAndOwn' : 'event.all')}</a></p>
-        ${loaded(view.listing.events, t('load.event'), show)}
+        ${(!event || events.failure) && loaded(events, t('load.event'), notFound)}
+        ${event ? this.#event(event, parts) : [view.news.render(), parts.refusal || outcome(view.action)]}
       </article>`;
   }
 
   /**
-   * @param {Listed} event
+   * @param {Captioned} event
    * @param {Parts} parts
    */
-  #event(event, {answer, invitation, isEvident}) {
+  #event(event, {chooser, refusal, invitation, isEvident}) {
     const {view, session} = this;
     const times = timesOf(event) && html`<span class="times">${timesOf(event)}</span>`;
     const place = placeOf(session, event);
@@ -99,7 +114,7 @@ export class EventPage {
       <div class="booking" data-key="booking">
         ${this.#ownSeats(event)}
         ${this.#offer(event)}
-        ${answer}
+        ${chooser}${refusal}
         ${view.action.state !== 'refused' && html`
           <div class="result ${needsNoWords && 'gone'}" data-key="result">${outcome(view.action)}</div>`}
         ${sales && html`<p class="small soft" data-key="sales">${sales}</p>`}
@@ -114,25 +129,35 @@ export class EventPage {
       </footer>`;
   }
 
-  /** @param {Listed} event */
+  /** @param {Captioned} event */
   #isInvolvedIn(event) {
     const {view} = this;
     return Boolean(view.bookingOf(event) ?? view.claims.holdOn(event) ?? view.claims.waitOn(event));
   }
 
-  /** @param {Listed} event */
+  /** @param {Captioned} event */
   #ownSeats(event) {
     const {view} = this;
     const booking = view.bookingOf(event);
     const failure = view.schedule.failure && loaded(view.schedule, t('load.bookings'), () => false);
-    const order = view.order.isOpen && view.order.render();
+    const order = view.order.seatsOf(event) > 0 ? view.order.render() : this.#otherOrder();
     return [failure, booking && bookingAt(view, booking), order, view.claims.renderHolds(), view.claims.renderWaits()];
+  }
+
+  /** otherOrder points to an open order with other events, whose own button would book those. */
+  #otherOrder() {
+    const {order: {holds}, claims} = this.view;
+    return holds.length > 0 && html`
+      <p data-key="other order">
+        <b>${t('seats.held', {count: seatsIn(holds)})}</b>, ${claims.timeLeft(holds[0])}.
+        <a href="#events">${t('order.goTo')}</a>
+      </p>`;
   }
 
   /**
    * offer shows the seats that are left, and the way to them. A guest who has seats or waits for some has her own
    * buttons instead.
-   * @param {Listed} event
+   * @param {Captioned} event
    */
   #offer(event) {
     const {view} = this;
@@ -140,7 +165,8 @@ export class EventPage {
     if (isInvolved) {
       tab.set(unfinishedKey, undefined);
     }
-    if (isInvolved && !view.swapping) {
+    const listed = view.listing.events.value?.events[0];
+    if (!listed || (isInvolved && !view.swapping)) {
       return false;
     }
 
@@ -148,8 +174,8 @@ export class EventPage {
     return html`
       ${isUnfinished && note({key: 'unfinished', title: t('event.unfinished'), text: t('event.unfinishedAdvice')})}
       <div class="ev" data-key="${keyOf(event)}">
-        ${seatsLeft(event, false)}
-        ${!view.chooser.event && choicesFor(view, event)}
+        ${seatsLeft(listed, false)}
+        ${!view.chooser.event && choicesFor(view, listed)}
       </div>`;
   }
 }

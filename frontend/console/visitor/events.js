@@ -128,6 +128,8 @@ export class EventsView {
       keep: () => {
         this.question.withdraw();
         this.dropIntentions();
+        changed();
+        catchFocus(bookingsHeading);
       },
       calendar: (button) => this.#addToCalendar(eventOf(button.value)),
       read: () => {
@@ -396,10 +398,11 @@ export class EventsView {
   }
 
   /** @param {EventKey} booking */
-  #giveBack(booking) {
+  async #giveBack(booking) {
     this.askedAt = '';
     const path = `bookings/${booking.eventID}?eventType=${booking.eventType}`;
-    return this.send(t('doing.cancel', {event: this.label(booking)}), 'DELETE', path);
+    await this.send(t('doing.cancel', {event: this.label(booking)}), 'DELETE', path);
+    catchFocus(bookingsHeading);
   }
 
   /**
@@ -578,7 +581,7 @@ export class EventsView {
 
     // A rejection is shown below its event's row. Other outcomes stay on the screen wherever the user scrolls.
     const refusal = miss ? this.nextFree.render(miss) : state === 'refused' && outcome(this.action);
-    const answer = [this.chooser.render(), refusal];
+    const chooser = this.chooser.render();
     const whoBooks = [
       actsForOthers && this.customerField?.render(this.bookingFor),
       this.swapping && this.#swapBar(this.swapping),
@@ -587,9 +590,10 @@ export class EventsView {
     const showsEffect = state === 'done' && !isLate && this.schedule.state !== 'failed';
     const isEvident = (state === 'sending' && !failure) || showsEffect;
     if (linkedEvent()) {
-      return html`${whoBooks}${this.eventPage.render({answer, invitation, isEvident})}`;
+      return html`${whoBooks}${this.eventPage.render({chooser, refusal, invitation, isEvident})}`;
     }
 
+    const answer = [chooser, refusal];
     const hasRow = this.listing.events.value?.events.some((event) => keyOf(event) === this.askedAt);
     const listing = this.listing.render((event) => ({
       button: choicesFor(this, event),

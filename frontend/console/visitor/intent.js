@@ -1,6 +1,8 @@
 // What a visitor has asked for before signing in by email. The page carries it out afterwards.
 
+import {labelOf} from '../common/captions.js';
 import {changed} from '../common/markup.js';
+import {seatsIn} from '../common/seats.js';
 import {tab} from '../common/storage.js';
 import {either} from '../common/time.js';
 import {keyOf} from '../common/words.js';
@@ -21,19 +23,28 @@ export const emailLinkKey = 'dems-email-link';
  * @property {import('../common/types.js').EventKey} event
  * @property {import('../common/types.js').Party[]} parties none if there was no choice
  * @property {boolean} waits the visitor wants to join the waiting list
- * @property {string} label names the event and the seats
+ * @property {import('../common/types.js').Captioned} [listed] the event with its details
  */
 
 /**
  * signInFirst keeps a visitor's choice, and asks for an address.
  * @param {import('./events.js').EventsView} view
- * @param {Omit<Intent, 'label'>} choice
+ * @param {Intent} choice
  */
 export function signInFirst(view, {event: {eventType, eventID}, parties, waits}) {
   const event = {eventType, eventID};
-  const seats = parties.reduce((sum, party) => sum + (party.seats ?? 1), 0);
-  tab.set(intentKey, {event, parties, waits, label: view.label(event, parties[1] ? {seats} : parties[0])});
+  tab.set(intentKey, {event, parties, waits, listed: view.listed(event)});
   location.hash = 'who';
+}
+
+/**
+ * intentLabel names the event and the seats. It isn't stored, because the visitor can still change the language.
+ * @param {import('../common/session.js').Session} session
+ * @param {Intent} intent
+ */
+export function intentLabel(session, {event, parties, listed = event}) {
+  const party = parties.length === 1 ? parties[0] : {seats: seatsIn(parties)};
+  return [labelOf(session, listed), session.halls.partyOf(listed, party)].filter(Boolean).join(', ');
 }
 
 /**

@@ -7,7 +7,7 @@ import {groupBy} from '../common/groups.js';
 import {cityOf, readShortID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {rich, t} from '../common/language.js';
-import {Load, always} from '../common/load.js';
+import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {loaded, note} from '../common/parts.js';
 import {lastTouch} from '../common/polling.js';
@@ -59,8 +59,8 @@ export class Listing {
   /** skipsEnded is false once the user has turned back, perhaps to a page that has only events that have ended. */
   #skipsEnded = true;
 
-  /** @type {Load<boolean, {month: string, pastMonth?: string}>} */
-  opening = new Load(always, () => this.#findOpening());
+  /** @type {Load<true, {month: string, pastMonth?: string}>} An event's page doesn't need it. */
+  opening = new Load(() => !linkedEvent() || undefined, () => this.#findOpening());
   /** @type {Load<Record<string, string>, EventPage>} */
   events = new Load(() => this.#query(), (query, signal) => this.#loadPage(query, signal));
   /** @type {Load<Record<string, string>, {month?: string}>} the next month with such events, if this one has none */
@@ -340,7 +340,7 @@ export class Listing {
     const {eventType, city, available} = this.filter;
     const range = {from: this.#from(), until: this.#isOpenEnded ? '' : this.#dates().slice(-1)[0]};
     const query = {eventType, city, available, q: this.search, ...range, after: this.cursors.at(-1) ?? ''};
-    return this.opening.value && this.isShown() ? linkedEvent() ?? query : undefined;
+    return this.isShown() ? linkedEvent() ?? (this.opening.value && query) : undefined;
   }
 
   /** from returns the first day of the list. A search begins today, unless the user has been looking back. */

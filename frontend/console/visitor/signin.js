@@ -6,7 +6,7 @@ import {Credentials, bearer, signOuts} from '../common/credentials.js';
 import {Failure} from '../common/failure.js';
 import {Sender, nameField, privacyLink} from './guestform.js';
 import {cityOf} from '../common/ids.js';
-import {emailLinkKey, intentKey, unfinishedKey, wishKey} from './intent.js';
+import {emailLinkKey, intentKey, intentLabel, unfinishedKey, wishKey} from './intent.js';
 import {linkTo} from '../common/keys.js';
 import {isEnglish, rich, t} from '../common/language.js';
 import {changed, html} from '../common/markup.js';
@@ -235,7 +235,7 @@ export class SignIn {
       <section class="account" data-key="email">
         ${intent && html`
           <p class="note" data-key="intent">
-            <b>${intent.label}</b>
+            <b>${intentLabel(this.session, intent)}</b>
             ${t(intent.waits ? 'signIn.toWait' : 'signIn.toBook')}
           </p>`}
         ${this.sender.render()}

@@ -129,6 +129,7 @@ export class Tickets {
     changed();
     scrollTo(0, 0);
     focusOn(`.passes h1, ${bookingsHeading}`);
+    catchFocus('#main'); // an event without any of the customer's seats has to load first
   }
 
   /** @returns {Booking[]} also those to which a removal has moved the shown tickets */

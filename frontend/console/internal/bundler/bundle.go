@@ -111,6 +111,20 @@ func prepareScripts() api.Plugin {
 	}}
 }
 
+// copyForStaff gives staff.js its own copy of a module that only it and account.js need. They would otherwise share a
+// third file, which a door doesn't store. In the page's script, the module would weigh on every first visit.
+func copyForStaff() api.Plugin {
+	resolve := func(file api.OnResolveArgs) (api.OnResolveResult, error) {
+		if !slices.Contains(staffFolders, filepath.Base(file.ResolveDir)) {
+			return api.OnResolveResult{}, nil // esbuild resolves it as usual
+		}
+		return api.OnResolveResult{Path: filepath.Join(file.ResolveDir, file.Path), Suffix: "?staff"}, nil
+	}
+	return api.Plugin{Name: "copy for staff", Setup: func(plugin api.PluginBuild) {
+		plugin.OnResolve(api.OnResolveOptions{Filter: `/common/commitments\.js$`}, resolve)
+	}}
+}
+
 // describePage finds the files that every visitor loads, and the entry point that nobody needs. It fails if visitors
 // would need a second script, or get code for staff.
 func describePage(metafile string) (values page, entryPoint string, err error) {
@@ -131,7 +145,7 @@ func describePage(metafile string) (values page, entryPoint string, err error) {
 			values.Icon = name
 		case file.EntryPoint == "":
 			// A door stores only the page's script and staff.js, so it could not start offline.
-			return page{}, "", fmt.Errorf("the lazy scripts would share %s; import its sources in console.js, too", name)
+			return page{}, "", fmt.Errorf("the lazy scripts would share %s; add its sources to copyForStaff", name)
 		}
 	}
 
@@ -179,7 +193,7 @@ func optionsFor(sources string, entryPoints ...string) api.BuildOptions {
 		MinifyIdentifiers: true,
 		MinifySyntax:      true,
 		Loader:            map[string]api.Loader{".svg": api.LoaderCopy},
-		Plugins:           []api.Plugin{stylesAsText(sources), prepareScripts(), englishTexts()},
+		Plugins:           []api.Plugin{stylesAsText(sources), prepareScripts(), englishTexts(), copyForStaff()},
 	}
 }
 
