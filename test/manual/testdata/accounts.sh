@@ -20,7 +20,7 @@ has first NO_ACCOUNT_LIMITS=true NO_PAID_HOLDS=true
 
 # Languages need no mail server. Later runs of setup keep them, and so does a server that joins.
 speaks first ''
-ssh root@first demsd setup --languages FR-ca,en
+prints 'Languages for guests: fr,en' ssh root@first demsd setup --languages FR-ca,en
 speaks first fr,en
 
 # A server that sends mail without the two defaults stays that way, and so does one that joins it.
@@ -33,7 +33,7 @@ turn_on_mail second
 has second NO_ACCOUNT_LIMITS=true
 speaks first fr,en
 speaks second fr,en
-prints 'Also run demsd setup .* --languages' ssh root@second demsd setup --languages ''
+prints 'Languages for guests: en.*Also run demsd setup .* --languages' ssh root@second demsd setup --languages ''
 speaks second ''
 
 # The advice for the other servers can be typed as it is.

@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,10 @@ import (
 // SignInBudget is the --sign-in-budget that a server gets when Setup turns its email on.
 const SignInBudget = "4000"
 
-const budgetVariable = "DEMSD_SIGN_IN_BUDGET"
+const (
+	budgetVariable    = "DEMSD_SIGN_IN_BUDGET"
+	languagesVariable = "DEMSD_LANGUAGES"
+)
 
 // MailOptions is the part of Options that concerns email. The flags themselves are in Options.FrontEnd.
 type MailOptions struct {
@@ -119,6 +123,9 @@ func (s *setup) printMailSummary() error {
 	state := "Email is off on this server."
 	if s.wanted.sendsMail() {
 		state = "Email is on. To send yourself a test message: demsctl mail test ADDRESS"
+	}
+	if codes, isPassed := s.FrontEnd[languagesVariable]; isPassed {
+		state += "\nLanguages for guests: " + cmp.Or(codes, "en")
 	}
 	_, err := fmt.Fprintf(s.Out, "ready: %s\n%s\n%s", s.wanted.url(), state, s.budgetAdvice()+s.notes()+s.warnings)
 	return err
