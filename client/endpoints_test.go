@@ -70,6 +70,18 @@ func TestEndpointWithWrongPathIsSkipped(t *testing.T) {
 	}
 }
 
+func TestWrongPathKeepsAnEarlierOutcomeUnknown(t *testing.T) {
+	// This proxy replaces the front end's response with an empty page, so the write may have been applied.
+	proxy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer proxy.Close()
+	s := start(t, "TORM0001", 1, func(c *client.Config) { c.Endpoints = []string{proxy.URL, c.Endpoints[0] + "/v1"} })
+
+	_, err := s.UpgradeCluster(t.Context())
+	if dems.CodeOf(err) != dems.Indeterminate || !strings.Contains(err.Error(), "ends in /v1") {
+		t.Errorf("got %v, want indeterminate with the wrong path as its cause", err)
+	}
+}
+
 func TestProxyCanServeUnderV1(t *testing.T) {
 	s := start(t, "TORM0001", 1, nil)
 	for _, prefix := range []string{"/v1", "/api/v1"} {
