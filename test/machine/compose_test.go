@@ -33,8 +33,8 @@ const (
 	// longest.
 	composeDeadline = 5 * time.Minute
 	// maxImageBytes bounds the size of the image: 58 MiB for demsd and demsctl, each with the library for xlsx files,
-	// 4 MiB for contacts and email, 21 MiB for demsmirror with its two drivers, and 1 MiB for the time zones.
-	maxImageBytes = (58 + 4 + 21 + 1) << 20
+	// 5 MiB for contacts, email and languages, 21 MiB for demsmirror with its two drivers, and 1 MiB for the time zones.
+	maxImageBytes = (58 + 5 + 21 + 1) << 20
 )
 
 // composeCluster is the cluster of docker-compose.yml under its own project name and image, so that
