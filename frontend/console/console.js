@@ -4,7 +4,7 @@ import {Credentials, bearer, signOuts} from './common/credentials.js';
 import {linkedEvent} from './visitor/eventlink.js';
 import {EventsView} from './visitor/events.js';
 import {Failure, asFailure} from './common/failure.js';
-import {listen} from './common/input.js';
+import {catchFocus, listen} from './common/input.js';
 import {wishKey} from './visitor/intent.js';
 import {t} from './common/language.js';
 import {isLeavingForLanguage, languageSwitch, speak} from './languages.js';
@@ -286,10 +286,14 @@ function enter(credentials, problem = '', user = undefined) {
     history.replaceState(null, '', '#who'); // public events would hide the problem
   }
 
+  const isFirst = frame === undefined;
   frame = new Frame(credentials, problem);
   frame.session.start();
   frame.notices.start();
   changed();
+  if (!isFirst) {
+    catchFocus('#main'); // the button that was pressed has gone with its session
+  }
 }
 
 listen(() => frame?.shown?.handlers ?? {});

@@ -22,6 +22,9 @@ const sampleNames = {D: 'gate-1', S: 'webshop'};
 /** staffExpired stands in for the text of a problem, which depends on the ways in which staff can sign in. */
 export const staffExpired = 'staff expired';
 
+/** erased stands in for a problem after a guest has erased her details, which is not a failure. */
+const erased = 'erased';
+
 /** stayField is the choice to keep a token beyond the tab. */
 export function stayField() {
   return html`<label class="row tick"><input type="checkbox" name="stay">${t('session.stay')}</label>`;
@@ -125,7 +128,8 @@ export class WhoView {
       this.#guestForms.signIn.openLink(link);
     }
     this.#emailLink = link;
-    return this.#guestForms[name].render();
+    const {signIn, profile} = this.#guestForms;
+    return name === 'profile' ? profile.render() : signIn.render(this.problem !== erased);
   }
 
   async #loadGuestForms() {
@@ -140,10 +144,19 @@ export class WhoView {
     }
 
     const signIn = new forms.SignIn(this.session, this.enter);
-    const profile = new forms.Profile(this.session, (reason) => this.#signOut(reason));
+    const profile = new forms.Profile(this.session, () => this.#signOut(erased));
     this.#guestForms = {signIn, profile};
     Object.assign(this.handlers, signIn.handlers, profile.handlers);
     changed();
+  }
+
+  #whySignedOut() {
+    const {problem, session} = this;
+    if (problem === erased) {
+      return note({key: 'erased', title: t('erase.done'), text: t('erase.otherRecords')});
+    }
+    const text = problem === staffExpired ? sentences(t('session.ended'), staffAdvice(session)) : problem;
+    return note({key: 'problem', title: t('session.none'), text, refused: true});
   }
 
   #signOutButton() {
@@ -155,17 +168,14 @@ export class WhoView {
   render() {
     const {identity, credentials, isBelieved, role, isAccount, isStranger, hasEmailSignIn} = this.session;
     const signsInByEmail = Boolean(tab.get(emailLinkKey)) || (hasEmailSignIn && !role);
-    const wasStaff = this.problem === staffExpired;
-    const isForStaff = wasStaff && !tab.get(emailLinkKey);
-    const text = wasStaff ? sentences(t('session.ended'), staffAdvice(this.session)) : this.problem;
-    const refusal = {key: 'problem', title: t('session.none'), text, refused: true};
+    const isForStaff = this.problem === staffExpired && !tab.get(emailLinkKey);
     const byEmail = () => isForStaff ? html`
       <details data-key="guests"><summary>${t('session.forGuests')}</summary>${this.#guestForm('signIn')}</details>` :
       this.#guestForm('signIn');
     return html`
       <h1>${identity.value ? this.title : 'DEMS'}</h1>
       ${loaded(identity, t('load.console'), () => html`
-        ${this.problem && !role && note(refusal)}
+        ${this.problem && !role && this.#whySignedOut()}
         ${(isStranger || isAccount) && html`<p class="back"><a href="#events">${t('page.backToEvents')}</a></p>`}
         <div class="ways">
           ${isBelieved && [this.#pick(), runCluster()]}

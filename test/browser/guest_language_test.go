@@ -187,6 +187,11 @@ func (j journey) check(screen, selector string) {
 	j.w.waitUntil(fmt.Sprintf(`document.documentElement.lang === %q`, j.lang))
 	j.expectKnownWords(screen, evaluate[string](j.w, allText))
 	j.w.auditGuestScreen(j.name + "-" + screen)
+	if j.name == "french" { // its words are longer, so it also has to fit the narrowest phones
+		j.w.resize(320, "light")
+		j.w.auditView("guest-french-" + screen)
+		j.w.resize(phoneWidth, "light")
+	}
 }
 
 func (j journey) expectKnownWords(where, text string) {
@@ -256,6 +261,10 @@ func (j journey) waitsAndIsOffered() {
 
 	j.manage(http.MethodDelete, "/v1/customers/TORC:first/orders/one", "")
 	j.w.has(1, ".news li")
+	signedOut := j.openPhone(j.url + "/#events/seminar/TOR:pottery") // as from the offer's message, in another browser
+	signedOut.hasOnScreen(`[data-key=offered] a[href="#who"]`)
+	signedOut.close()
+	j.w.expectOneProminent("[data-do=take]")
 	j.check("11-offer", "[data-do=take]")
 	j.w.reachAndPress("[data-do=take]")
 	j.w.has(1, ".pass .qr")
@@ -296,6 +305,13 @@ func (j journey) browses() {
 	j.w.enter("#search", "Gala")
 	j.check("17-search", ".found")
 	j.w.reachAndPress("[data-do=clear]")
+
+	j.w.reachAndPress(`.day [data-do=book][value$="TOR:sky"]`)
+	j.w.reachAndPress("[data-do=chosenForOrder]")
+	j.check("17-order", ".orderbar")
+	j.w.reachAndPress("[data-do=dropOrder]")
+	j.w.reachAndPress("[data-do=confirm]")
+	j.w.has(0, ".order")
 }
 
 func (j journey) cancels() {
@@ -321,4 +337,6 @@ func (j journey) erases() {
 	j.check("20-erasing", ".commitments")
 	j.w.reachAndPress("[data-do=erase]")
 	j.check("21-erased", "#email")
+	j.w.has(0, "[role=alert]")
+	j.w.waitUntil(`document.activeElement.id === 'main'`)
 }

@@ -4,6 +4,7 @@ import {Failure, asFailure} from './failure.js';
 import {Journal} from './journal.js';
 import {t} from './language.js';
 import {changed} from './markup.js';
+import {withStop} from './parts.js';
 import {requestedPause} from './polling.js';
 import {pause} from './time.js';
 
@@ -268,7 +269,7 @@ export class Action {
       done: async (answer) => {
         this.recovered = {memo, answer};
         await this.catchUp(memo);
-        return {title: t('outcome.done'), text: `${what}.`};
+        return {title: t('outcome.done'), text: withStop(what)};
       },
       refused: () => this.catchUp(memo).then(() => false),
     };

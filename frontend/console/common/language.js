@@ -54,8 +54,12 @@ export function t(key, values) {
 export function rich(key, values = {}) {
   const entry = entries[key] ?? key; // a module that a test loads by itself has no catalogue
   const sentence = typeof entry === 'string' ? entry : entry[pluralRules.select(Number(values.count))] ?? entry.other;
-  return String(sentence).split(/\{(\w+)\}/).map((part, index) => {
-    const value = index % 2 === 1 ? values[part] ?? `{${part}}` : part;
+  return String(sentence).split(/\{(\w+)\}/).map((part, index, parts) => {
+    if (index % 2 === 0) {
+      const followsStop = String(values[parts[index - 1]]).endsWith('.'); // such as that of an abbreviated month
+      return followsStop ? part.replace(/^\./, '') : part;
+    }
+    const value = values[part] ?? `{${part}}`;
     return typeof value === 'number' ? formatNumber(value) : value;
   });
 }

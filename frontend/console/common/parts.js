@@ -16,6 +16,11 @@ export function sentences(...parts) {
   return parts.filter(Boolean).join(' ');
 }
 
+/** @param {string | undefined} text */
+export function withStop(text) {
+  return t('page.sentence', {text});
+}
+
 /**
  * note says what has happened, and offers ways to continue.
  * @param {{key: string, title: string, text?: unknown, details?: unknown, refused?: boolean, blocks?: boolean,
@@ -67,7 +72,7 @@ export function outcome({state, order, failure, result, isLate, isMissing, isFor
   switch (state) {
     case 'sending': {
       const text = failure && sentences(t('outcome.notYet'), failure.message, t('load.retrying'));
-      return note({key, title: `${order?.what}.`, text});
+      return note({key, title: withStop(order?.what), text});
     }
     case 'done':
       return note({key, ...result, buttons: isLate && leave(false)});

@@ -51,7 +51,8 @@ export function choicesFor(view, event) {
   if (!hasSeat) {
     const mayWait = view.mayWaitFor(event);
     const next = button(view, event, 'next', 'event.next', mayWait && isLinked(event));
-    return mayWait ? options(claims.joinButton(event), next) : next;
+    const cameForThis = isLinked(event) && session.hidesIDs;
+    return mayWait ? options(claims.joinButton(event), !cameForThis && next) : next;
   }
   if (view.needsShop(event)) {
     // One category may have too few free seats for a whole party, so the waiting list is offered too.

@@ -5,7 +5,7 @@ import {isLinked, linkedEvent} from './eventlink.js';
 import {focusOn} from '../common/input.js';
 import {t} from '../common/language.js';
 import {html} from '../common/markup.js';
-import {blockedIf, sentences} from '../common/parts.js';
+import {blockedIf, sentences, withStop} from '../common/parts.js';
 import {Picks, apartField} from '../common/picks.js';
 import {total} from '../common/quantities.js';
 import {freeByCategory, seatCount, seatsIn} from '../common/seats.js';
@@ -247,7 +247,7 @@ export class Chooser {
     return html`
       <form class="note chooser" data-key="chooser ${keyOf(event)}" data-input="party" data-submit="chosen"
         aria-label="${t('chooser.label')}" tabindex="-1">
-        <p><b>${t('chooser.heading')}</b>${!isLinked(event) && `${view.label(event)}.`}</p>
+        <p><b>${t('chooser.heading')}</b>${!isLinked(event) && withStop(view.label(event))}</p>
         ${this.picks.render()}
         <fieldset class="best" data-key="best" ${areMade && html`disabled`}>
           ${this.#categoryField(event)}${this.#quantities(event)}${event.plan && party.seats > 1 && apartField()}

@@ -8,10 +8,11 @@ import {description} from './description.js';
 import {isLinked, linkedEvent} from './eventlink.js';
 import {unfinishedKey} from './intent.js';
 import {t} from '../common/language.js';
+import {withSignIn} from './invitation.js';
 import {html} from '../common/markup.js';
 import {loaded, note, outcome, pastTag} from '../common/parts.js';
 import {seatsLeft} from './row.js';
-import {seatsIn} from '../common/seats.js';
+import {freeIn, seatsIn} from '../common/seats.js';
 import {tab} from '../common/storage.js';
 import {keyOf} from '../common/words.js';
 
@@ -110,7 +111,6 @@ export class EventPage {
         ${place && html`<p>${place}</p>`}
         ${session.showsIDOf(event) && html`<p class="id">${event.eventID}</p>`}
       </header>
-      ${view.news.render()}
       <div class="booking" data-key="booking">
         ${this.#ownSeats(event)}
         ${this.#offer(event)}
@@ -119,6 +119,7 @@ export class EventPage {
           <div class="result ${needsNoWords && 'gone'}" data-key="result">${outcome(view.action)}</div>`}
         ${sales && html`<p class="small soft" data-key="sales">${sales}</p>`}
       </div>
+      ${view.news.render()}
       ${event.description && html`<div class="prose" data-key="description">${description(event.description)}</div>`}
       <footer data-key="footer">
         <p class="row sharing">
@@ -171,7 +172,11 @@ export class EventPage {
     }
 
     const isUnfinished = view.schedule.value && tab.get(unfinishedKey) === keyOf(event);
+    // The button in the message with an offer leads here, often in a browser where the guest isn't signed in.
+    const isHeldOut = Boolean(listed.held) && freeIn(listed) === 0;
+    const mayHaveOffer = this.session.isStranger && this.session.hasOpenSignIn && isHeldOut;
     return html`
+      ${mayHaveOffer && html`<p data-key="offered">${withSignIn('event.offered', 'event.signInToConfirm')}</p>`}
       ${isUnfinished && note({key: 'unfinished', title: t('event.unfinished'), text: t('event.unfinishedAdvice')})}
       <div class="ev" data-key="${keyOf(event)}">
         ${seatsLeft(listed, false)}

@@ -22,7 +22,7 @@ import {whoIs} from '../common/names.js';
 import {News} from './news.js';
 import {NextFree} from './nextfree.js';
 import {Order} from './order.js';
-import {blockedIf, outcome} from '../common/parts.js';
+import {blockedIf, outcome, withStop} from '../common/parts.js';
 import {watchClock} from '../common/polling.js';
 import {Question} from './question.js';
 import {tab} from '../common/storage.js';
@@ -157,7 +157,7 @@ export class EventsView {
   }
 
   get subject() {
-    return this.eventPage.heading;
+    return this.tickets.areShown ? t('ticket.heading') : this.eventPage.heading;
   }
 
   /** @returns {string} */
@@ -442,7 +442,7 @@ export class EventsView {
         this.tickets.passes.supplied = qrCodes ?? [];
         this.dropIntentions();
         await (takesSeats ? this.updates.afterNewSeats({order, booking}, listedBefore) : this.updates.afterRequest());
-        const text = path === 'waits' ? t('wait.joined', {what, position: wait.position}) : `${what}.`;
+        const text = path === 'waits' ? t('wait.joined', {what, position: wait.position}) : withStop(what);
         return steps.report?.() ?? {title: t('outcome.done'), text};
       },
     });

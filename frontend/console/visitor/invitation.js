@@ -38,9 +38,10 @@ function waysToSignIn({hasEmailSignIn, hasOpenSignIn}) {
 }
 
 /**
+ * withSignIn returns sentence with a link to the sign-in page.
  * @param {TextKey} sentence
  * @param {TextKey} link
  */
-function withSignIn(sentence, link) {
+export function withSignIn(sentence, link) {
   return rich(sentence, {link: html`<a href="#who">${t(link)}</a>`});
 }

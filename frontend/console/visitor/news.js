@@ -2,7 +2,7 @@
 
 import {appointment, labelOf, moment, subjectOf} from '../common/captions.js';
 import {dateOf} from '../common/dates.js';
-import {isLinked} from './eventlink.js';
+import {isLinked, linkedEvent} from './eventlink.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {readChanges} from '../common/feed.js';
 import {cityOf, isOwn} from '../common/ids.js';
@@ -11,7 +11,7 @@ import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {isOffer, withChange} from './notices.js';
 import {wordsOf} from './noticewords.js';
-import {blockedIf, loaded} from '../common/parts.js';
+import {blockedIf, loaded, withStop} from '../common/parts.js';
 import {keyOf} from '../common/words.js';
 
 /** mostNotices is how many notices are kept, and how many changes a browser without a cursor looks back. */
@@ -210,11 +210,11 @@ export class News {
     return html`
       <li data-key="${key}">
         <b>${headline}</b>
-        ${this.#subject(notice)}. ${cause}
+        ${withStop(this.#subject(notice))} ${cause}
         ${notice.target && this.session.hasCatalogue && t(tickets)}
         ${moments}
         ${isBookable && html`
-          <button class="${!needsTypes && 'main'}" data-do="accept" value="${keyOf(event)}"
+          <button class="${!needsTypes && !linkedEvent() && 'main'}" data-do="accept" value="${keyOf(event)}"
             ${blockedIf(this.view.action.busy)}>${book}</button>`}
       </li>`;
   }

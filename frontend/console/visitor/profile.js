@@ -6,7 +6,7 @@ import {customerPath} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {rich, t} from '../common/language.js';
 import {html} from '../common/markup.js';
-import {blockedIf, loaded, note, sentences} from '../common/parts.js';
+import {blockedIf, loaded, note} from '../common/parts.js';
 
 /** Profile lets a guest change the name, and erase the contact. */
 export class Profile {
@@ -40,14 +40,14 @@ export class Profile {
 
       const isErased = await this.sender.send('DELETE', this.#path);
       if (isErased || this.sender.failure?.code === 'contact_not_found') { // an earlier response may have been lost
-        this.signOut(sentences(t('erase.done'), t('erase.otherRecords')));
+        this.signOut();
       }
     },
   };
 
   /**
    * @param {import('../common/session.js').Session} session
-   * @param {(reason: string) => void} signOut
+   * @param {() => void} signOut is called once the contact is erased
    */
   constructor(session, signOut) {
     this.session = session;

@@ -228,7 +228,8 @@ export class SignIn {
     return isRecent && keyOf(intent.event) === keyOf({eventType, eventID}) ? intent : undefined;
   }
 
-  render() {
+  /** @param {boolean} takesFocus false if the field for the address must not scroll a message off the screen */
+  render(takesFocus) {
     const intent = this.#step === 'confirm' && this.#granted ? this.#intentFor(this.#granted) : this.#intent;
     const mayGoBack = this.#step !== 'address' || this.session.role !== '';
     return html`
@@ -239,17 +240,18 @@ export class SignIn {
             ${t(intent.waits ? 'signIn.toWait' : 'signIn.toBook')}
           </p>`}
         ${this.sender.render()}
-        ${this.#form()}
+        ${this.#form(takesFocus)}
         ${mayGoBack && html`
           <p data-key="again"><button class="quiet" data-do="startAgain" ${blockedIf(this.sender.busy)}
             >${t(this.session.role ? 'signIn.keepCurrent' : 'signIn.otherAddress')}</button></p>`}
       </section>`;
   }
 
-  #form() {
+  /** @param {boolean} takesFocus */
+  #form(takesFocus) {
     switch (this.#step) {
       case 'address':
-        return this.#addressForm();
+        return this.#addressForm(takesFocus);
       case 'code':
         return this.#codeForm();
       case 'name':
@@ -265,15 +267,19 @@ export class SignIn {
     }
   }
 
-  /** addressForm leaves the checks to the server, because browsers reject some valid addresses. */
-  #addressForm() {
+  /**
+   * addressForm leaves the checks to the server, because browsers reject some valid addresses.
+   * @param {boolean} takesFocus
+   */
+  #addressForm(takesFocus) {
     return html`
       <form data-submit="sendCode" data-key="address" novalidate>
         <h2>${t('signIn.askAddress')}</h2>
         <p class="soft">${t('signIn.noPassword')} ${privacyLink(this.session)}</p>
         <div>
           <label class="lab" for="email">${t('signIn.address')}</label>
-          <input id="email" name="email" type="email" value="${this.#email}" autocomplete="email" required autofocus>
+          <input id="email" name="email" type="email" value="${this.#email}" autocomplete="email" required
+            ${takesFocus && html`autofocus`}>
         </div>
         ${this.#submit(t('signIn.send'))}
       </form>`;
