@@ -77,13 +77,8 @@ export class LinkView {
     this.identity.once(signal);
   }
 
-  get #userName() {
-    const {isAccount, ownName, user} = this.session;
-    return isAccount ? ownName || t('session.aGuest') : user;
-  }
-
   render() {
-    const {identity, user} = this.session;
+    const {identity, user, userName} = this.session;
     const offer = () => loaded(this.identity, t('load.link'), (named) => this.#offer(named));
     return html`
       <h1>${t('link.heading')}</h1>
@@ -91,7 +86,7 @@ export class LinkView {
         <div>
           ${loaded(identity, t('load.console'), offer)}
           <p data-key="decline">
-            <button data-do="decline">${user ? t('link.stayAs', {user: this.#userName}) : t('link.decline')}</button>
+            <button data-do="decline">${user ? t('link.stayAs', {user: userName}) : t('link.decline')}</button>
           </p>
         </div>
       </div>`;
@@ -108,14 +103,14 @@ export class LinkView {
           <details><summary>${t('session.forStaff')}</summary><p>${named.refusal}</p></details>`}`;
     }
 
-    const {user} = this.session;
+    const {user, userName} = this.session;
     const name = named.user ?? named.name;
     const replaces = user !== '' && user !== name;
     return html`
       <form class="opts" data-submit="accept" data-key="offer" data-user="${name}">
         <h2>${t(named.role === 'customer' ? 'link.asCustomer' : 'link.asStaff', {name, role: named.role})}</h2>
         ${named.expires && html`<p class="soft">${t('link.validUntil', {time: moment(named.expires)})}</p>`}
-        ${replaces && html`<p><b>${t('link.replaces', {user: this.#userName})}</b></p>`}
+        ${replaces && html`<p><b>${t('link.replaces', {user: userName})}</b></p>`}
         ${(replaces || !this.session.credentials.stays) && stayField()}
         <p><button class="main" ${!replaces && html`autofocus`}>${t('link.accept', {name})}</button></p>
       </form>`;

@@ -268,10 +268,10 @@ export class WhoView {
   }
 
   #known() {
-    const {user, identity, credentials, isAccount, ownName} = this.session;
+    const {userName, identity, credentials} = this.session;
     const expires = identity.value?.expires;
     const until = expires && t('session.validUntil', {time: moment(expires)});
-    const name = html`<bdi>${isAccount ? ownName || t('session.aGuest') : user}</bdi>`;
+    const name = html`<bdi>${userName}</bdi>`;
     return html`
       <section>
         <h2>${rich('session.signedInAs', {name})}</h2>

@@ -293,6 +293,11 @@ export class Session {
     return this.contact.value?.name ?? '';
   }
 
+  /** @returns {string} what a sentence calls the user: a guest's name, or else the ID */
+  get userName() {
+    return this.isAccount ? this.ownName || t('session.aGuest') : this.user;
+  }
+
   /** @returns {boolean} whether the user is a member of the public, to whom IDs mean nothing */
   get hidesIDs() {
     return this.isAccount || (this.isStranger && this.hasEmailSignIn);

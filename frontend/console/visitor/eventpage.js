@@ -39,11 +39,6 @@ export class EventPage {
     this.session = view.session;
   }
 
-  get #ownClaims() {
-    const {schedule, claims} = this.view;
-    return [...schedule.value?.bookings ?? [], ...claims.holds, ...claims.waits];
-  }
-
   /**
    * linked returns the event. Until that has loaded, the guest's own seats supply its details, so that a busy server
    * can't keep her from her tickets.
@@ -51,7 +46,7 @@ export class EventPage {
    */
   get #linked() {
     const page = this.view.listing.events.value;
-    return linkedEvent() && (page ? page.events[0] : this.#ownClaims.find(isLinked));
+    return linkedEvent() && (page ? page.events[0] : this.view.ownEvents.find(isLinked));
   }
 
   /** @returns {string | undefined} nothing unless the page shows an event */
@@ -80,7 +75,7 @@ export class EventPage {
     const {view} = this;
     const event = this.#linked;
     const {events} = view.listing;
-    const hasOthers = !this.#ownClaims.every(isLinked);
+    const hasOthers = !view.ownEvents.every(isLinked);
     const notFound = () => !event && html`
       <h1 tabindex="-1">${t('event.notFound')}</h1><p>${t('event.notFoundCause')}</p>`;
 

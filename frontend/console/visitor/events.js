@@ -165,6 +165,11 @@ export class EventsView {
     return this.session.role === 'customer' ? this.session.user : this.bookingFor;
   }
 
+  /** @returns {Captioned[]} the customer's bookings, holds and waiting-list entries */
+  get ownEvents() {
+    return [...this.schedule.value?.bookings ?? [], ...this.claims.holds, ...this.claims.waits];
+  }
+
   /** @returns {boolean} whether rows can have buttons. Those depend on the customer's seats, and on the level. */
   get knowsChoices() {
     return this.session.isStranger || [this.schedule, this.session.registry].every(({state}) => state !== 'loading');
@@ -555,9 +560,7 @@ export class EventsView {
    * @returns {Captioned}
    */
   #captioned(event) {
-    const {schedule, claims} = this;
-    const own = [...schedule.value?.bookings ?? [], ...claims.holds, ...claims.waits];
-    return own.find((one) => keyOf(one) === keyOf(event)) ?? this.listed(event) ?? event;
+    return this.ownEvents.find((one) => keyOf(one) === keyOf(event)) ?? this.listed(event) ?? event;
   }
 
   /**
