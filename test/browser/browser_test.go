@@ -373,16 +373,22 @@ func (w *window) doubleClick(selector string) {
 func (w *window) tabTo(name string) {
 	w.t.Helper()
 	for begin := time.Now(); time.Since(begin) < windowDeadline; {
-		w.do(chromedp.KeyEvent(kb.Tab))
-		focus := evaluate[struct{ Name, Fault string }](w, focused)
-		if focus.Fault != "" {
-			w.t.Errorf("%s: %s", focus.Name, focus.Fault)
-		}
-		if focus.Name == name {
+		if w.tab() == name {
 			return
 		}
 	}
 	w.t.Fatalf("the key Tab never leads to %s", name)
+}
+
+// tab presses Tab once, checks that the focus is visible, and returns the name of the control that has it.
+func (w *window) tab() string {
+	w.t.Helper()
+	w.do(chromedp.KeyEvent(kb.Tab))
+	focus := evaluate[struct{ Name, Fault string }](w, focused)
+	if focus.Fault != "" {
+		w.t.Errorf("%s: %s", focus.Name, focus.Fault)
+	}
+	return focus.Name
 }
 
 // press finds a control with the key Tab and presses it with Enter.

@@ -45,10 +45,7 @@ func (w *window) tabUntil(selector string) {
 		if time.Since(begin) > windowDeadline {
 			w.t.Fatalf("the key Tab never leads to %s", selector)
 		}
-		w.do(chromedp.KeyEvent(kb.Tab))
-		if focus := evaluate[struct{ Name, Fault string }](w, focused); focus.Fault != "" {
-			w.t.Errorf("%s: %s", focus.Name, focus.Fault)
-		}
+		w.tab()
 	}
 }
 
