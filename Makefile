@@ -119,7 +119,7 @@ screenshot: ## retake the screenshots in the README and the manual (needs chromi
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 LINT = $(GO) vet $(1); GOGC=300 "$(CURDIR)/bin/lint/staticcheck" $(1)
 # The build tags of tests that a plain go test leaves out.
-TEST_TAGS := planted,machine,oldreleases,sweep
+TEST_TAGS := planted,machine,sweep
 
 .PHONY: tools
 tools: ## check that the programs for make test-full are installed, and say how to install the missing ones
@@ -209,7 +209,7 @@ PARALLEL = $(AT_ONCE)
 # The targets that .ci/run is made of.
 CI_TARGETS := check-generated test test-full test-slow test-long test-machine test-e2e-% test-simulation test-race test-race-large
 # DWARF takes an eighth of the compiler's time, and only debuggers read it.
-lint lint-rest $(CI_TARGETS) test-old-releases race sweep: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
+lint lint-rest $(CI_TARGETS) race sweep: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
 $(CI_TARGETS) race sweep: export TMPDIR := $(or $(TMPDIR),$(shell sh .ci/tmpdir))
 # Property tests get few cases, and the same ones every time. make reliability draws new ones.
 $(CI_TARGETS) race: export RAPID_CHECKS ?= 30
@@ -310,7 +310,7 @@ DOCKER_STAGE ?= test-e2e-docker
 test-e2e-machine: $(DOCKER_STAGE)
 	$(GO_TEST_SERVERS) -timeout 30m -skip $(call EXACTLY,$(WITHOUT) $(COMPOSE_TESTS) $(MEMORY_LIMIT_TESTS)) ./test/machine
 
-# One suite, for example make test-e2e-browser. The timeout allows for the first run, which compiles old releases.
+# One suite, for example make test-e2e-browser. The timeout allows for the first run, which compiles earlier releases.
 test-e2e-%:
 	$(GO_TEST_SERVERS) -timeout 60m -skip $(call EXACTLY,$(WITHOUT)) ./test/$*
 
@@ -335,11 +335,6 @@ test-race-large:
 race: ## run all unit tests, scenario tests and the simulation with the race detector
 	$(RACE) -timeout 60m $(TESTFLAGS) $(UNITS) $(SCENARIOS) $(SIMULATION)
 
-.PHONY: test-old-releases
-test-old-releases: ## test against the binaries of every release; needs chromium
-	$(GO_TEST_SERVERS) -timeout 90m -tags oldreleases ./test/release
-	$(GO_TEST_SERVERS) -timeout 30m -tags oldreleases -run '^TestUpgradeOfUnbundledPage$$' ./test/browser
-
 .PHONY: overlay
 overlay:
 	mkdir -p bin/.planted
@@ -351,14 +346,13 @@ planted: overlay ## plant each bug, and expect the tests to find it; needs root
 
 .PHONY: reliability
 reliability: export DEMS_RELIABILITY := full
-reliability: planted ## run the exhaustive tests: all seeds, the planted bugs, old releases, timings, other databases (takes hours)
+reliability: planted ## run the exhaustive tests: all seeds, the planted bugs, timings, other databases (takes hours)
 	go test -count=1 -timeout 30m $(TESTFLAGS) $(UNITS) $(SCENARIOS)
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags machine -run TestRandomTicketCodesScan ./frontend/internal/qrsearch
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) -run AgainstModel ./fsm -args -order-seeds 400
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) $(SIMULATION) -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) $(WITH_BUGS) -run Plant $(SIMULATION) -args -seeds 1000
-	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(filter-out dems/test/release,$(END_TO_END))
-	$(MAKE) --no-print-directory test-old-releases TESTFLAGS='-v $(TESTFLAGS)'
+	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(END_TO_END)
 	DEMS_RELIABILITY= $(MAKE) --no-print-directory sweep LEADERS=600 FOLLOWERS=200
 	DEMS_RELIABILITY= $(MAKE) --no-print-directory sweep LEADERS=60 FOLLOWERS=20 NODES=5
 	go test -timeout 30m -run '^$$' -bench WorstCase -benchtime 1x ./fsm
@@ -405,15 +399,3 @@ beside: ## benchmark DEMS and etcd alternately for five rounds, and print the ra
 clean: ## delete the build output and the cached test results
 	rm -rf bin dist
 	go clean -testcache
-
-# ---- Earlier names, for scripts that use them ----
-
-END_TO_END := $(or $(ROOMS),$(END_TO_END))
-SCENARIOS := $(or $(STORIES),$(SCENARIOS))
-LARGE_CONCURRENT := $(or $(PATIENT),$(LARGE_CONCURRENT))
-
-.PHONY: in-real-time meanwhile at-any-speed
-in-real-time: test-long test-machine test-e2e test-race test-e2e-systemd
-at-any-speed: lint lint-rest test-simulation test-race-large
-meanwhile:
-	@$(WHEN_IDLE) $(MAKE) --no-print-directory at-any-speed >"$(MEANWHILE_LOG)" 2>&1

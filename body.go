@@ -48,7 +48,7 @@ type ResultBody struct {
 	Exchanged    *TicketBody `json:"exchanged,omitzero"`    // reseatTicket: the other ticket in an exchange
 
 	Archived *Archived `json:"archived,omitzero"` // removeEvent, previewRemoval: with the policy Archive
-	Version  uint64    `json:"version,omitzero"`  // listBookings, from feature level 7; see Result
+	Version  uint64    `json:"version,omitzero"`  // listBookings; see Result
 }
 
 // PageBody is the JSON form of a page of events.
@@ -65,7 +65,7 @@ func (r *Result) PageBody(limit int) PageBody {
 	for i := range body.Events {
 		event := &r.Events[i]
 		body.Events[i] = event.body()
-		body.Events[i].Date, body.Events[i].Slot = event.Place().Date, event.Place().Slot
+		body.Events[i].Date, body.Events[i].Slot = event.Start().Date, event.Start().Slot
 	}
 	if len(r.Events) > limit {
 		body.Next = r.Events[limit-1].Cursor()
@@ -85,7 +85,7 @@ type EventBody struct {
 	Available uint32    `json:"available"`
 	Held      uint32    `json:"held"`
 	Waiting   uint32    `json:"waiting"`
-	Revision  uint64    `json:"revision,omitzero"` // from feature level 2; only addEvent increases it
+	Revision  uint64    `json:"revision,omitzero"` // only addEvent increases it
 	TypeName  string    `json:"typeName,omitzero"` // set if Type is OwnType
 	Details
 
@@ -109,7 +109,7 @@ type BookingBody struct {
 	Caption
 	Party
 
-	Tickets   *[]TicketBody `json:"tickets,omitzero"`   // getBookingSchedule and getBooking, from feature level 3
+	Tickets   *[]TicketBody `json:"tickets,omitzero"`   // getBookingSchedule and getBooking
 	CheckedIn time.Time     `json:"checkedIn,omitzero"` // listBookings
 	Expires   time.Time     `json:"expires,omitzero"`   // listBookings, for held seats
 	Outside   bool          `json:"outside,omitzero"`   // listBookings
@@ -178,17 +178,17 @@ type AffectedBody struct {
 	// Type is the new event's type, if it differs from the removed event's.
 	Type     EventType `json:"eventType,omitzero"`
 	TypeName string    `json:"typeName,omitzero"` // set if Type is OwnType
-	Title    string    `json:"title,omitzero"`    // the new event's title, from feature level 3
+	Title    string    `json:"title,omitzero"`    // the new event's title
 	Date     Date      `json:"date,omitzero"`     // the new event's date, if it has a custom ID
 	Party
 
-	// The following fields are set from feature level 4. See Affected.
+	// For the following fields, see Affected.
 	Tickets  *[]uint64 `json:"tickets,omitzero"`
 	Cause    Cause     `json:"cause,omitzero"`
 	Revision uint64    `json:"revision,omitzero"`
 
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
-	Used         *uint32   `json:"used,omitzero"` // from feature level 7
+	Used         *uint32   `json:"used,omitzero"`
 }
 
 // affectedBodies returns the bookings of a removed event, each with the title of its new event.
@@ -341,7 +341,7 @@ func (e *EventView) body() EventBody {
 		body.Details = *e.Details
 	}
 	if e.Key.ID.IsOwn() {
-		body.Date, body.Slot = e.Place().Date, e.Place().Slot
+		body.Date, body.Slot = e.Start().Date, e.Start().Slot
 	}
 	return body
 }
@@ -364,8 +364,7 @@ type Problem struct {
 
 	// Places lists the seat numbers that are unknown, taken or in use, up to the first 100.
 	Places PlaceList `json:"places,omitzero"`
-	// If a ticket was scanned at the wrong event, EventType and EventID identify the event that it is valid for. They
-	// are set from feature level 4.
+	// If a ticket was scanned at the wrong event, EventType and EventID identify the event that it is valid for.
 	EventType string  `json:"eventType,omitzero"`
 	EventID   EventID `json:"eventID,omitzero"`
 
@@ -447,13 +446,7 @@ func (e *EventBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
 // UnmarshalJSONFrom is the inverse of MarshalJSONTo.
 func (e *EventBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	type plain EventBody
-	const absent = MaxCapacity + 1
-
-	e.Inside = absent
 	err := unmarshalTyped(decoder, (*plain)(e), &e.Type, &e.TypeName)
-	if e.Inside == absent { // front ends before 0.4.0 send no such field, and cannot check guests out
-		e.Inside = e.CheckedIn
-	}
 	if e.ID.IsOwn() {
 		e.Details.Date = e.Date
 	}

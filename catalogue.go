@@ -2,7 +2,6 @@ package dems
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,14 +47,14 @@ type Settings struct {
 	// MonthlyLimit is the maximum number of events outside their home city at which a customer can have seats in one
 	// calendar month. It ranges from 0 to MaxMonthlyLimit, and nil means that there is no limit.
 	MonthlyLimit *int `json:"monthlyLimit"`
-	// CloseWhenOver closes an event's sales automatically once the event is over. It is nil below feature level 7. In
-	// an update, nil keeps the current value.
+	// CloseWhenOver closes an event's sales automatically once the event is over. In an update, nil keeps the current
+	// value.
 	CloseWhenOver *bool `json:"closeWhenOver,omitzero"`
 	// CloseAtEnd closes an event's sales when it ends in its city's time zone, unless the event has its own Closes
-	// or the city has no zone. It is nil below feature level 8. In an update, nil keeps the current value.
+	// or the city has no zone. In an update, nil keeps the current value.
 	CloseAtEnd *bool `json:"closeAtEnd,omitzero"`
-	// OfflineDoors lets door scanners read the DoorList of an event, so that they can admit guests without a network. It
-	// is nil below feature level 9. In an update, nil keeps the current value.
+	// OfflineDoors lets door scanners read the DoorList of an event, so that they can admit guests without a network.
+	// In an update, nil keeps the current value.
 	OfflineDoors *bool `json:"offlineDoors,omitzero"`
 }
 
@@ -69,7 +68,7 @@ func (s Settings) ClosesAtEnd() bool { return s.CloseAtEnd != nil && *s.CloseAtE
 func (s Settings) AllowsOfflineDoors() bool { return s.OfflineDoors != nil && *s.OfflineDoors }
 
 // DefaultSettings returns the settings of a new cluster.
-func DefaultSettings() Settings { return Settings{MonthlyLimit: new(MaxForeignBookingsPerMonth)} }
+func DefaultSettings() Settings { return Settings{MonthlyLimit: new(DefaultMonthlyLimit)} }
 
 // Validate returns an *Error that identifies an invalid setting, or nil if there is none.
 func (s Settings) Validate() error {
@@ -131,19 +130,16 @@ type Browse struct {
 	Available   bool     // only events with a free seat
 	After       EventKey // the previous page's Next
 	Limit       int      // 1 to MaxPage
-	Query       string   // text to find in the title or venue; requires feature level 2, and forgives spelling from level 8
-
-	// The following fields require feature level 3.
+	Query       string   // text to find in the title or venue; ignores accents and apostrophes
 
 	TypeName  string  // set if Type is OwnType
 	ID        EventID // only the events with this ID
-	ShortOnly bool    // only events for which EventKey.IsShort holds; front ends set it for older clients
+	ShortOnly bool    // only events for which EventKey.IsShort holds; front ends of 0.12.0 can set it
 
-	// The following fields require feature level 4.
 	Subject BrowseSubject
 	Plan    PlanID
 
-	OnSale bool // only events that are within their sales window and not over; requires feature level 7
+	OnSale bool // only events that are within their sales window and not over
 }
 
 // BrowseSubject specifies what kind of data a Browse requests.
@@ -171,14 +167,7 @@ func (b *Browse) Level() uint8 {
 	return 1
 }
 
-// ParseBrowse parses and validates the parameters of a request to browse events. Any error is an *Error. It recognises
-// only the three built-in event types. For custom types, use Catalogue.ParseBrowse.
-func (c Cities) ParseBrowse(r Request) (b Browse, _ error) {
-	catalogue := Catalogue{Cities: c}
-	return catalogue.ParseBrowse(r)
-}
-
-// ParseBrowse is like Cities.ParseBrowse, but also recognises custom event types.
+// ParseBrowse parses and validates the parameters of a request to browse events. Any error is an *Error.
 func (c *Catalogue) ParseBrowse(r Request) (b Browse, _ error) {
 	ofType, known := c.ParseType(r.EventType)
 	if r.EventType != "" && !known {
@@ -233,7 +222,7 @@ func (c *Catalogue) ParseBrowse(r Request) (b Browse, _ error) {
 }
 
 // isCursor reports whether key is a valid Browse.After, which must include a chronological position.
-func isCursor(key EventKey) bool { return key.Valid() && key.Place() != Place{} }
+func isCursor(key EventKey) bool { return key.Valid() && key.Start() != EventStart{} }
 
 const (
 	wrongAfter = "after must be the value of next from the previous page."
@@ -259,38 +248,24 @@ func parseLimit(text string) int {
 	return limit
 }
 
-// Range returns the lowest and highest EventKey.Order that a matching event with a short key can have. Events with an
-// endDate can fall outside this range.
-func (b *Browse) Range() (first, last uint64) {
-	first, last = EventKey{ID: EventID{Date: b.From}}.Order(), math.MaxUint64
-	if b.After != (EventKey{}) {
-		first = max(first, b.After.Order()+1)
-	}
-	if b.Until != (Date{}) {
-		last = EventKey{ID: EventID{Date: b.Until, Slot: Evening, City: City{'Z', 'Z', 'Z'}}, Type: TradeShow}.Order()
-	}
-	return first, last
+// EventStart is an event's position in chronological order, before ties are broken by city, type and ID.
+type EventStart struct {
+	Date Date
+	Slot Slot
+	Time TimeOfDay // zero for a short ID, even if the event has a start time
 }
 
-// Place is an event's position in chronological order, before ties are broken by city, type and ID. It is unrelated to
-// numbered seats.
-type Place struct {
-	Date  Date
-	Slot  Slot
-	Start TimeOfDay // zero for a short ID, even if the event has a start time
-}
-
-// PlaceOf returns an event's position in chronological order. The details can be nil.
-func PlaceOf(id EventID, details *Details) Place {
+// StartOf returns an event's position in chronological order. The details can be nil.
+func StartOf(id EventID, details *Details) EventStart {
 	if !id.IsOwn() || details == nil {
-		return Place{Date: id.Date, Slot: id.Slot}
+		return EventStart{Date: id.Date, Slot: id.Slot}
 	}
-	return Place{Date: details.Date, Slot: details.StartTime.Slot(), Start: details.StartTime}
+	return EventStart{Date: details.Date, Slot: details.StartTime.Slot(), Time: details.StartTime}
 }
 
-// Compare orders places by date, slot and start time.
-func (p Place) Compare(other Place) int {
-	return cmp.Or(p.Date.Compare(other.Date), cmp.Compare(p.Slot, other.Slot), cmp.Compare(p.Start, other.Start))
+// Compare orders starts by date, slot and time.
+func (s EventStart) Compare(other EventStart) int {
+	return cmp.Or(s.Date.Compare(other.Date), cmp.Compare(s.Slot, other.Slot), cmp.Compare(s.Time, other.Time))
 }
 
 // Slot returns the time slot that contains the time. Afternoon begins at 12:00, and evening at 17:00. The zero
@@ -310,56 +285,56 @@ func (d Date) Compare(other Date) int {
 	return cmp.Or(cmp.Compare(d.MonthNumber(), other.MonthNumber()), cmp.Compare(d.Day, other.Day))
 }
 
-// next returns the day after d, which must be valid. The last possible Date, 2099-12-31, is returned unchanged.
-func (d Date) next() Date {
-	day := time.Date(2000+int(d.Year), time.Month(d.Month), int(d.Day)+1, 0, 0, 0, 0, time.UTC)
-	if day.Year() > 2099 {
-		return d
-	}
-	return Date{Year: uint8(day.Year() - 2000), Month: uint8(day.Month()), Day: uint8(day.Day())}
-}
+const minutesPerDay = 24 * 60
 
-// LastDayOf returns an event's last day by the rule of feature levels 1 to 8: its endDate if it has one. If an event has a
-// custom ID and no endDate, and ends after midnight, its last day is the day after it starts. The details can be nil.
-func LastDayOf(id EventID, details *Details) Date {
-	first := PlaceOf(id, details).Date
+// endOf returns the end of an event as a day, and the minutes from the beginning of that day. The state machine's results
+// depend on it, so another rule needs a new feature level.
+func endOf(id EventID, details *Details) (day Date, minutes int) {
 	if details == nil {
-		return first
+		return id.Date, minutesPerDay
 	}
 
-	afterMidnight := details.EndTime > NewTimeOfDay(0, 0) && details.EndTime < details.StartTime
-	switch {
-	case details.EndDate != Date{}:
-		return details.EndDate
-	case id.IsOwn() && afterMidnight:
-		return first.next()
+	first := cmp.Or(id.Date, details.Date)
+	day = cmp.Or(details.EndDate, first)
+	if details.StartTime == 0 || details.EndTime == 0 {
+		return day, minutesPerDay
 	}
-	return first
+
+	hour, minute := details.EndTime.Clock()
+	minutes = hour*60 + minute
+	if day == first && details.EndTime <= details.StartTime { // otherwise the event would not end after it starts
+		minutes += minutesPerDay
+	}
+	return day, minutes
 }
 
-// LocalEndOf returns what the clocks in an event's city show at its end by the rule of feature level 8, as a time in UTC.
-// That is the endTime on the endDate, or else on the event's date, and a day later if the endTime is not after the
-// startTime. If either time is missing, it is the end of that day. The details can be nil.
-func LocalEndOf(id EventID, details *Details) time.Time {
-	const day = 24 * 60
-	last, minutes := id.Date, day
-	if details != nil {
-		last = cmp.Or(details.EndDate, id.Date, details.Date)
-	}
-
-	if details != nil && details.StartTime != 0 && details.EndTime != 0 {
-		minutes = int(details.EndTime - NewTimeOfDay(0, 0))
-		if details.EndTime <= details.StartTime {
-			minutes += day
-		}
-	}
-	return time.Date(2000+int(last.Year), time.Month(last.Month), int(last.Day), 0, minutes, 0, 0, time.UTC)
+func localTime(day Date, minutes int) time.Time {
+	return time.Date(2000+int(day.Year), time.Month(day.Month), int(day.Day), 0, minutes, 0, 0, time.UTC)
 }
 
-// Place returns the event's position in chronological order.
-func (e EventView) Place() Place { return PlaceOf(e.Key.ID, e.Details) }
+// LocalEndOf returns what the clocks in an event's city show at its end, as a time in UTC. That is the endTime on the
+// endDate, or else on the event's date. If that is not after the event's start, it is a day later. If either time is
+// missing, the event ends with that day. The details can be nil.
+func LocalEndOf(id EventID, details *Details) time.Time { return localTime(endOf(id, details)) }
 
-// LastDay returns the event's last day by the rule of feature levels 1 to 8.
+// LastDayOf returns the last day on which an event takes place, which can be the first day of 2100. It returns the zero
+// Date if the event has no date. The details can be nil.
+func LastDayOf(id EventID, details *Details) Date {
+	// The event's last minute decides, so an event that ends at 00:00 has no part of the day that then begins.
+	day, minutes := endOf(id, details)
+	lastMinute := minutes - 1
+	if isSameDay := lastMinute >= 0 && lastMinute < minutesPerDay; isSameDay || day == (Date{}) {
+		return day
+	}
+
+	year, month, dayOfMonth := localTime(day, lastMinute).Date()
+	return Date{Year: uint8(year - 2000), Month: uint8(month), Day: uint8(dayOfMonth)}
+}
+
+// Start returns the event's position in chronological order.
+func (e EventView) Start() EventStart { return StartOf(e.Key.ID, e.Details) }
+
+// LastDay returns the last day on which the event takes place. See LastDayOf.
 func (e EventView) LastDay() Date { return LastDayOf(e.Key.ID, e.Details) }
 
 // FirstDayNotOver returns the earliest date on which an event can end without being over at the time now. An event is
@@ -373,48 +348,50 @@ func FirstDayNotOver(now time.Time) Date {
 	return Date{Year: uint8(min(year-2000, 100)), Month: uint8(month), Day: uint8(day)}
 }
 
-// IsOver reports whether the event is over at the time now, by the rule of feature levels 7 and 8. From level 9 on, the
-// cluster can differ by a day for an event that ends at or after midnight. It also uses only its own confirmed time.
-func (e EventView) IsOver(now time.Time) bool { return e.LastDay().Compare(FirstDayNotOver(now)) < 0 }
+// OverAt returns the moment from which the event is over. That is 12:00 UTC on the day after its last day.
+func (e EventView) OverAt() time.Time { return localTime(e.LastDay(), minutesPerDay+12*60) }
+
+// IsOver reports whether the event is over at the time now. The cluster applies the same rule to its confirmed time.
+func (e EventView) IsOver(now time.Time) bool { return !now.Before(e.OverAt()) }
 
 // Compare orders events chronologically: date, slot, start time, city, type, ID.
 func (e EventView) Compare(other EventView) int { return e.Cursor().Compare(other.Cursor()) }
 
 // Cursor returns the Browse.After value for continuing after this event. It remains valid even if the event is
 // rescheduled or removed.
-func (e EventView) Cursor() EventKey { return e.Key.At(e.Place()) }
+func (e EventView) Cursor() EventKey { return e.Key.At(e.Start()) }
 
 // At returns the key as a cursor, which also records the chronological position of an event with a custom ID. A short
 // ID already contains its position.
-func (k EventKey) At(place Place) EventKey {
+func (k EventKey) At(start EventStart) EventKey {
 	if k.ID.IsOwn() {
-		k.place = place
+		k.start = start
 	}
 	return k
 }
 
-// Place returns the chronological position of a short ID or a cursor. For a custom ID that is not a cursor, it returns
-// the zero Place.
-func (k EventKey) Place() Place {
+// Start returns the chronological position of a short ID or a cursor. For a custom ID that is not a cursor, it returns
+// the zero EventStart.
+func (k EventKey) Start() EventStart {
 	if k.ID.IsOwn() {
-		return k.place
+		return k.start
 	}
-	return PlaceOf(k.ID, nil)
+	return StartOf(k.ID, nil)
 }
 
-// appendText appends p as the suffix of a cursor, such as @2031-01-15T19:30.
-func (p Place) appendText(dst []byte) []byte {
-	dst = append(append(dst, '@'), p.Date.String()...)
-	if p.Start != 0 {
-		dst = append(append(dst, 'T'), p.Start.String()...)
+// appendText appends s as the suffix of a cursor, such as @2031-01-15T19:30.
+func (s EventStart) appendText(dst []byte) []byte {
+	dst = append(append(dst, '@'), s.Date.String()...)
+	if s.Time != 0 {
+		dst = append(append(dst, 'T'), s.Time.String()...)
 	}
 	return dst
 }
 
-// parsePlace parses what follows the @ of a cursor.
-func parsePlace(text string) (Place, bool) {
-	dateText, startText, timed := strings.Cut(text, "T")
+// parseStart parses what follows the @ of a cursor.
+func parseStart(text string) (EventStart, bool) {
+	dateText, timeText, timed := strings.Cut(text, "T")
 	date, validDate := ParseDate(dateText)
-	start, validStart := ParseTimeOfDay(startText)
-	return Place{Date: date, Slot: start.Slot(), Start: start}, validDate && validStart == timed
+	timeOfDay, validTime := ParseTimeOfDay(timeText)
+	return EventStart{Date: date, Slot: timeOfDay.Slot(), Time: timeOfDay}, validDate && validTime == timed
 }

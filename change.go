@@ -523,8 +523,8 @@ func (c Change) MarshalJSON() ([]byte, error) { return c.AppendJSON(nil, nil), n
 // Position is a position in the change feed, written as two numbers, such as 812.17. The zero Position, written 0, is
 // the very beginning.
 type Position struct {
-	Index uint64 // the index of the Raft log entry
-	Place uint32 // the change's position within that entry
+	Index  uint64 // the index of the Raft log entry
+	Offset uint32 // the change's position within that entry
 }
 
 // ParsePosition parses the format that String returns, ignoring surrounding spaces.
@@ -534,13 +534,13 @@ func ParsePosition(text string) (Position, bool) {
 		return Position{}, true
 	}
 
-	indexText, placeText, _ := strings.Cut(text, ".")
+	indexText, offsetText, _ := strings.Cut(text, ".")
 	index, indexErr := strconv.ParseUint(indexText, 10, 64)
-	place, placeErr := strconv.ParseUint(placeText, 10, 32)
-	if indexErr != nil || placeErr != nil {
+	offset, offsetErr := strconv.ParseUint(offsetText, 10, 32)
+	if indexErr != nil || offsetErr != nil {
 		return Position{}, false
 	}
-	return Position{Index: index, Place: uint32(place)}, true
+	return Position{Index: index, Offset: uint32(offset)}, true
 }
 
 // IsZero reports whether the position is the beginning.
@@ -551,10 +551,10 @@ func (p Position) Compare(other Position) int {
 	if p.Index != other.Index {
 		return cmp.Compare(p.Index, other.Index)
 	}
-	return cmp.Compare(p.Place, other.Place)
+	return cmp.Compare(p.Offset, other.Offset)
 }
 
-// String returns Index and Place separated by a dot, or "0" for the zero Position.
+// String returns Index and Offset separated by a dot, or "0" for the zero Position.
 func (p Position) String() string { return string(p.AppendText(nil)) }
 
 // AppendText appends the text of String to dst.
@@ -563,7 +563,7 @@ func (p Position) AppendText(dst []byte) []byte {
 	if p.IsZero() {
 		return dst
 	}
-	return strconv.AppendUint(append(dst, '.'), uint64(p.Place), 10)
+	return strconv.AppendUint(append(dst, '.'), uint64(p.Offset), 10)
 }
 
 // MarshalText returns the text of String.
@@ -622,9 +622,9 @@ type ExportLine struct {
 	// Party contains the seats, category and order of a booking, hold or waiting-list entry. A customer has a separate
 	// line for each order and category. Bookings are sorted by their oldest ticket.
 	Party
-	Tickets *[]Ticket // bookings, from feature level 3: Number, CheckedIn, Outside, Place and TicketType
+	Tickets *[]Ticket // bookings: Number, CheckedIn, Outside, Place and TicketType
 
-	Revision uint64 // bookings and holds in an order, from feature level 4: the order's revision
+	Revision uint64 // bookings and holds in an order: the order's revision
 	Plan     *Plan  // seating plans, which set no other field
 }
 

@@ -2,7 +2,7 @@ package dems
 
 import "time"
 
-// Contact has a customer's name, email address, or both. Contacts require feature level 10.
+// Contact has a customer's name, email address, or both.
 //
 // A contact can be erased, so its name and address must never be copied to a log, an error or a URL.
 type Contact struct {

@@ -480,7 +480,7 @@ func (o Op) Refusals() []Code {
 	}
 
 	d := o.description()
-	// Every operation can fail with UpgradeRequired, because its user may have a custom ID.
+	// Every operation lists UpgradeRequired, because a new feature level can add a parameter to any of them.
 	codes := append([]Code{InvalidUserID, UpgradeRequired}, d.rules...)
 
 	for p := range d.Parameters.All() {
@@ -512,17 +512,16 @@ func (c *Command) Lookup() Command {
 	return lookup
 }
 
-// Places specifies which part of an HTTP request carries each of an operation's parameters. It is unrelated to numbered
-// seats.
-type Places struct {
+// ParameterLocations specifies which part of an HTTP request carries each of an operation's parameters.
+type ParameterLocations struct {
 	Path, Query, Body ParameterSet
 	Header            ParameterSet // see Precondition.Headers
 }
 
 // route is an operation's path template, parsed in advance so that each request doesn't have to parse it.
 type route struct {
-	segments []segment
-	places   Places
+	segments  []segment
+	locations ParameterLocations
 }
 
 // segment is the part of a path after a slash: a parameter, or else fixed text.
@@ -545,19 +544,19 @@ func parseRoute(d *Description) route {
 		for p := range d.Parameters.All() {
 			if text == "{"+p.String()+"}" {
 				next = segment{parameter: p}
-				r.places.Path = r.places.Path.With(p)
+				r.locations.Path = r.locations.Path.With(p)
 			}
 		}
 		r.segments = append(r.segments, next)
 	}
 
-	r.places.Header = d.Parameters & PreconditionParameters
+	r.locations.Header = d.Parameters & PreconditionParameters
 
-	others := d.Parameters &^ r.places.Path &^ r.places.Header
+	others := d.Parameters &^ r.locations.Path &^ r.locations.Header
 	if d.Method == "PUT" || d.Method == "POST" {
-		r.places.Body = others
+		r.locations.Body = others
 	} else {
-		r.places.Query = others
+		r.locations.Query = others
 	}
 	return r
 }
@@ -569,8 +568,8 @@ func (o Op) route() *route {
 	return &routes[o]
 }
 
-// Places returns which part of an HTTP request carries each of the operation's parameters.
-func (o Op) Places() Places { return o.route().places }
+// Locations returns which part of an HTTP request carries each of the operation's parameters.
+func (o Op) Locations() ParameterLocations { return o.route().locations }
 
 // Target returns the path and the query of the HTTP request for a command that
 // Cities.CheckParameters accepts. It returns "" for an operation that does not exist.
@@ -588,7 +587,7 @@ func (c *Command) Target() string {
 	}
 
 	separator := byte('?')
-	for p := range r.places.Query.All() {
+	for p := range r.locations.Query.All() {
 		value := c.appendValue(make([]byte, 0, 32), p)
 		if len(value) == 0 {
 			continue

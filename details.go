@@ -116,25 +116,13 @@ func (d *Details) Appointment() Details {
 }
 
 const (
-	// DetailParameters contains a parameter for each of the first eight fields of Details, which were introduced in
-	// feature level 2.
+	// DetailParameters contains a parameter for each of the first eight fields of Details.
 	DetailParameters ParameterSet = 1<<(ParamOfferSeconds+1) - 1<<ParamTitle
 
 	// laterDetails is the one bit that represents all the details after the first eight. See ParameterSet.
 	laterDetails ParameterSet = 1 << field.LaterParameter
 	allDetails                = DetailParameters | laterDetails
 )
-
-// Fields returns the DetailParameters whose fields are set.
-func (d *Details) Fields() ParameterSet {
-	var set ParameterSet
-	for p := range DetailParameters.All() {
-		if d.Has(p) {
-			set = set.With(p)
-		}
-	}
-	return set
-}
 
 // Has reports whether a field is set.
 func (d *Details) Has(p Parameter) bool {
@@ -429,8 +417,8 @@ func NewPatch(d Details, cleared ...Parameter) *Patch {
 
 // laterBit returns the index in Patch.Later and the bit mask for p, which must be a detail after the first eight.
 func laterBit(p Parameter) (word int, bit uint64) {
-	place := int(p - field.LaterParameter)
-	return place / 64, 1 << (place % 64)
+	index := int(p - field.LaterParameter)
+	return index / 64, 1 << (index % 64)
 }
 
 // add marks detail as changed by the patch.

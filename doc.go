@@ -3,7 +3,7 @@
 // send requests to a cluster, use package client.
 //
 // Some Go names differ from the terms in the manual. An "own" ID or type, as in IsOwn and OwnType, is a custom ID or
-// custom event type. A "place", as in PlaceList, is usually a numbered seat. A Plan is a seating plan, and a Wait is a
+// custom event type. A "place", as in PlaceList, is a numbered seat. A Plan is a seating plan, and a Wait is a
 // waiting-list entry. In comments on fields, names such as bookEvent are the operations that use the field.
 //
 // The package depends only on the standard library and the module that provides encoding/json/v2. It does no I/O, never

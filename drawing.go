@@ -89,7 +89,7 @@ func (p Plan) checkDrawing() error {
 	}
 
 	// The rows and the drawing share one limit, so that a plan with a drawing still fits the size limits of log entries
-	// and of released clients.
+	// and of responses.
 	if size > MaxPlanBytes {
 		return newError(MalformedRequest, "The rows and the drawing together exceed 1 MiB.")
 	}

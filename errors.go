@@ -125,7 +125,6 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"There is no event with that type and ID. List the events to see which ones exist."},
 	NotBooked: {"not_booked", "Not booked",
 		"The customer does not have that booking. Check the customer's schedule."},
-	// Released clients recognise a front end that lacks a route by this exact sentence, so it must not change.
 	NotFound: {"not_found", "Not found",
 		"Nothing is served under this address; /openapi.json lists what is."},
 	MethodNotAllowed: {"method_not_allowed", "Method not allowed",

@@ -141,18 +141,9 @@ func (u UserID) Order() uint64 {
 	return u.City.order()<<16<<8 | uint64(u.Role)<<16 | uint64(u.Number)
 }
 
-// UserIDFromOrder is the inverse of UserID.Order for valid short IDs.
-func UserIDFromOrder(order uint64) UserID {
-	return UserID{City: cityFromOrder(order >> 24), Role: Role(order >> 16), Number: uint16(order)}
-}
-
 // order packs the letters into the low 24 bits, so that integers sort like the letters.
 func (c City) order() uint64 {
 	return uint64(c[0])<<16 | uint64(c[1])<<8 | uint64(c[2])
-}
-
-func cityFromOrder(order uint64) City {
-	return City{byte(order >> 16), byte(order >> 8), byte(order)}
 }
 
 // Slot is a time slot: morning, afternoon or evening.
@@ -292,7 +283,7 @@ func (e EventID) MarshalText() ([]byte, error) { return []byte(e.String()), nil 
 // EventKey identifies an event: its type and its ID. It is comparable.
 type EventKey struct {
 	Type     EventType
-	place    Place // set only in a cursor; see At
+	start    EventStart // set only in a cursor; see At
 	ID       EventID
 	TypeName string // set if Type is OwnType
 }
@@ -316,19 +307,19 @@ func (k EventKey) MarshalText() ([]byte, error) { return []byte(k.String()), nil
 // AppendText appends a well-formed key to dst as type/ID. For a cursor, it also appends the chronological position.
 func (k EventKey) AppendText(dst []byte) []byte {
 	dst = k.ID.AppendText(append(append(dst, k.TypeString()...), '/'))
-	if k.place != (Place{}) {
-		dst = k.place.appendText(dst)
+	if k.start != (EventStart{}) {
+		dst = k.start.appendText(dst)
 	}
 	return dst
 }
 
-// Compare orders keys by Place, city, type and ID. This order is chronological for short IDs and cursors. A custom ID
-// that is not a cursor has no Place, so it sorts first. To sort such events chronologically, use EventView.Compare.
+// Compare orders keys by Start, city, type and ID. This order is chronological for short IDs and cursors. A custom ID
+// that is not a cursor has no Start, so it sorts first. To sort such events chronologically, use EventView.Compare.
 func (k EventKey) Compare(other EventKey) int {
 	if k.IsShort() && other.IsShort() {
 		return cmp.Compare(k.Order(), other.Order())
 	}
-	return cmp.Or(k.Place().Compare(other.Place()), cmp.Compare(k.ID.City.order(), other.ID.City.order()),
+	return cmp.Or(k.Start().Compare(other.Start()), cmp.Compare(k.ID.City.order(), other.ID.City.order()),
 		compareTypes(k, other), cmp.Compare(k.ID.Name, other.ID.Name))
 }
 
@@ -338,19 +329,6 @@ func (k EventKey) Order() uint64 {
 	// From the highest bits to the lowest: year, month (4 bits), day (5), slot (2), city (24) and type (2).
 	date := uint64(k.ID.Date.Year)<<9 | uint64(k.ID.Date.Month)<<5 | uint64(k.ID.Date.Day)
 	return (date<<2|uint64(k.ID.Slot))<<26 | k.ID.City.order()<<2 | uint64(k.Type&3)
-}
-
-// EventKeyFromOrder is the inverse of EventKey.Order for valid short keys.
-func EventKeyFromOrder(order uint64) EventKey {
-	date := order >> 28
-	return EventKey{
-		Type: EventType(order & 3),
-		ID: EventID{
-			City: cityFromOrder(order >> 2),
-			Slot: Slot(order >> 26 & 3),
-			Date: Date{Year: uint8(date >> 9), Month: uint8(date >> 5 & 15), Day: uint8(date & 31)},
-		},
-	}
 }
 
 // IsForeign reports whether the event is outside the customer's home city.

@@ -10,9 +10,9 @@ import (
 const (
 	// MaxCapacity is the largest capacity of an event, in seats.
 	MaxCapacity = 1_000_000
-	// MaxForeignBookingsPerMonth is the default monthly limit: the number of events outside their home city that a
-	// customer can book in one calendar month. Settings can override it.
-	MaxForeignBookingsPerMonth = 3
+	// DefaultMonthlyLimit is the default of Settings.MonthlyLimit: the number of events outside their home city that a
+	// customer can book in one calendar month.
+	DefaultMonthlyLimit = 3
 	// MaxMonthlyLimit is the highest value of Settings.MonthlyLimit.
 	MaxMonthlyLimit = 1000
 	// MaxOwnNameBytes is the maximum length of the name in a custom ID, in bytes.
@@ -26,7 +26,7 @@ const (
 	// MaxKeyBytes is the maximum length of an idempotency key, in bytes.
 	MaxKeyBytes = 128
 	// MaxKeys is the maximum number of idempotency keys that the cluster stores. When the table is full, a new key
-	// replaces the oldest one. From feature level 2, it replaces the oldest key of the user who has the most.
+	// replaces the oldest key of the user who has the most.
 	MaxKeys = 1_000_000
 	// KeyLifetime is how long an idempotency key is kept, unless the table is full. It is measured using the commands'
 	// timestamps.

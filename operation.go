@@ -83,7 +83,7 @@ const (
 	Rebook         BookingPolicy = iota // move each booking to the next event of the same type in the city, or cancel it
 	CancelBookings                      // cancel all bookings
 	Refuse                              // reject the request if the event has bookings
-	Archive                             // delete the bookings; the event must be over; requires feature level 7
+	Archive                             // delete the bookings; the event must be over
 	policyCount
 )
 
@@ -143,13 +143,13 @@ type Command struct {
 	CapacityFollows bool `json:"capacityFollows,omitzero"`
 
 	// OverLimit exempts the items of a putOrder from seatsPerCustomer, if they are in the city of the manager who sends
-	// it. The order does not store it. It requires feature level 8.
+	// it. The order does not store it.
 	OverLimit bool `json:"overLimit,omitzero"`
 
 	// Version makes removeEvent fail unless the event's guest list still has this Result.Version.
 	Version uint64 `json:"version,omitzero"`
 
-	// ScannedAt is for requests that a door scanner sends late, and requires feature level 9. For checkIn, it is the
+	// ScannedAt is for requests that a door scanner sends late. For checkIn, it is the
 	// time of the scan, which becomes the ticket's CheckedIn. For checkOut and undoCheckIn, it is the parameter
 	// checkedIn: the request fails with OtherCheckIn if the ticket's CheckedIn is a different time.
 	ScannedAt time.Time `json:"scannedAt,omitzero"`

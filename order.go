@@ -12,8 +12,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Party describes the seats that one customer has or wants at one event. Below feature level 3, it is always zero,
-// which means one seat.
+// Party describes the seats that one customer has or wants at one event. In changes that were made below feature
+// level 3, it is zero, which means one seat.
 type Party struct {
 	Seats    uint32 `json:"seats,omitzero"`
 	Apart    bool   `json:"apart,omitzero"` // the party accepts seats that aren't together; in Affected, it gets such seats
@@ -58,7 +58,8 @@ type Order struct {
 	State   Outcome     `json:"state"`
 	Expires time.Time   `json:"expires,omitzero"` // for a held order, in UTC with millisecond precision
 	Items   []OrderItem `json:"items,omitzero"`   // as listed in the most recent putOrder
-	// Revision increases with every putOrder, and whenever the order's seats change. It is 0 below feature level 4.
+	// Revision increases with every putOrder, and whenever the order's seats change. It is 0 in changes
+	// that were made below feature level 4.
 	Revision uint64 `json:"revision,omitzero"`
 }
 
@@ -103,7 +104,7 @@ type OrderBody struct {
 	State    Outcome    `json:"state"`
 	Expires  time.Time  `json:"expires,omitzero"`
 	Items    []ItemBody `json:"items"`
-	Revision uint64     `json:"revision,omitzero"` // from feature level 4
+	Revision uint64     `json:"revision,omitzero"`
 }
 
 // ItemBody is the JSON form of an order item.
@@ -345,7 +346,7 @@ func (c Cities) checkItems(items []Item) (at int, refusal *Error) {
 		same := func(other Item) bool { return other.Event == item.Event && other.Category == item.Category }
 
 		switch {
-		case !item.Event.Valid() || item.Event.place != Place{} || !c.allow(item.Event.ID.City):
+		case !item.Event.Valid() || item.Event.start != EventStart{} || !c.allow(item.Event.ID.City):
 			return i, newError(InvalidEventID, "")
 		case item.Seats < 1 || item.Seats > MaxSeats:
 			return i, newError(MalformedRequest, wrongSeats)

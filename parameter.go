@@ -83,8 +83,6 @@ const (
 const (
 	// PreconditionParameters contains the parameters of a Precondition.
 	PreconditionParameters ParameterSet = 1<<ParamIfMatch | 1<<ParamIfNoneMatch
-	// ExtensionParameters are the optional parameters that level 2 adds to operations of level 1.
-	ExtensionParameters = DetailParameters | PreconditionParameters
 
 	// typeParameters are the parameters that contain an event type.
 	typeParameters ParameterSet = 1<<ParamEventType | 1<<ParamNewEventType | 1<<ParamOldEventType | 1<<ParamTo

@@ -234,7 +234,7 @@ func (c *Command) mayOmit(p Parameter) bool { return c.Op.description().Optional
 
 // canMoveTo reports whether To is a valid target for the bookings of the event that is being removed.
 func (c *Command) canMoveTo() bool {
-	isCursor := c.To.place != Place{}
+	isCursor := c.To.start != EventStart{}
 	return c.To.Valid() && !isCursor && c.To.ID.City == c.Event.ID.City && c.Bookings == Rebook
 }
 
@@ -451,7 +451,7 @@ func (k *EventKey) UnmarshalText(text []byte) error {
 		}
 	}
 
-	id, placeText, isCursor := strings.Cut(id, "@")
+	id, startText, isCursor := strings.Cut(id, "@")
 	if id != "" {
 		if err := key.ID.UnmarshalText([]byte(id)); err != nil {
 			return err
@@ -459,11 +459,11 @@ func (k *EventKey) UnmarshalText(text []byte) error {
 	}
 
 	if isCursor {
-		place, valid := parsePlace(placeText)
+		start, valid := parseStart(startText)
 		if !valid || !key.ID.IsOwn() {
 			return newError(MalformedRequest, wrongAfter)
 		}
-		key.place = place
+		key.start = start
 	}
 	*k = key
 	return nil

@@ -46,7 +46,7 @@ type Plan struct {
 	Places uint32    `json:"places"`        // the number of seats; set only in responses
 	Rows   []PlanRow `json:"rows,omitzero"` // from front to back; omitted from lists of plans
 
-	// Drawing requires feature level 6, and is omitted from lists of plans. When you upload a plan, nil keeps the
+	// Drawing is omitted from lists of plans. When you upload a plan, nil keeps the
 	// existing drawing as long as the seats are unchanged, and an empty Drawing removes it.
 	Drawing *Drawing `json:"drawing,omitzero"`
 }

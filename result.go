@@ -61,7 +61,7 @@ type EventView struct {
 	Booked   uint32   `json:"booked"`
 	Held     uint32   `json:"held,omitzero"`
 	Waiting  uint32   `json:"waiting,omitzero"`
-	Revision uint64   `json:"revision,omitzero"` // 0 at feature level 1
+	Revision uint64   `json:"revision,omitzero"` // 0 in changes that were made at feature level 1
 	Details  *Details `json:"details,omitzero"`  // nil if none is set
 
 	CheckedIn  uint32      `json:"checkedIn,omitzero"`
@@ -86,17 +86,17 @@ type Affected struct {
 	// number. For a cancelled booking, it contains the seat numbers that the booking had.
 	Party
 
-	// The following fields require feature level 4, from which tickets keep their numbers when they are moved. The
-	// numbers are not necessarily consecutive.
+	// Tickets keep their numbers when they are moved. The numbers are not necessarily consecutive. A change that was made
+	// below feature level 4 has none of the following fields.
 	Tickets  *[]uint64 `json:"tickets,omitzero"`  // oldest first
 	Cause    Cause     `json:"cause,omitzero"`    // why the booking was cancelled
 	Revision uint64    `json:"revision,omitzero"` // the order's new revision, if the order still exists; not set in previews
 
 	// FormerPlaces contains each ticket's previous seat number. It is set if a moved ticket gets a different seat
-	// number, or no longer has one. It requires feature level 5.
+	// number, or no longer has one.
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"`
 
-	Used *uint32 `json:"used,omitzero"` // the number of tickets that were checked in; nil below feature level 7
+	Used *uint32 `json:"used,omitzero"` // the number of tickets that were checked in; nil in changes below feature level 7
 }
 
 // Archived describes what was deleted when an event was removed with the Archive policy.
@@ -132,7 +132,7 @@ type Seat struct {
 	Expires   time.Time `json:"expires,omitzero"` // for a held seat, whose Number is used only for sorting
 	Outside   bool      `json:"outside,omitzero"`
 	Place     string    `json:"place,omitzero"`
-	Split     bool      `json:"split,omitzero"` // the party's seats aren't all next to each other; from feature level 6
+	Split     bool      `json:"split,omitzero"` // the party's seats aren't all next to each other
 
 	TicketType string `json:"ticketType,omitzero"`
 }
@@ -170,8 +170,8 @@ type Result struct {
 	// Released lists the holds and waiting-list entries that removeEvent removed, or that it would remove in
 	// previewRemoval.
 	Released []SeatEffect `json:"released,omitzero"`
-	// Captions contains the caption of each event in a schedule that has one, without duplicates. From feature level 3,
-	// it also contains the captions of the events that a removed event's bookings are moved to.
+	// Captions contains the caption of each event in a schedule that has one, without duplicates. It
+	// also contains the captions of the events that a removed event's bookings are moved to.
 	Captions []EventCaption `json:"captions,omitzero"`
 
 	TypeName string `json:"typeName,omitzero"` // set if Type is OwnType
@@ -196,7 +196,7 @@ type Result struct {
 	FormerPlaces PlaceList `json:"formerPlaces,omitzero"` // reseatTicket: the ticket's previous seat, if it moved
 
 	Archived *Archived `json:"archived,omitzero"` // removeEvent and previewRemoval with the policy Archive
-	// Version is the guest list's version, which listBookings returns from feature level 7. It increases whenever the
+	// Version is the guest list's version, which listBookings returns. It increases whenever the
 	// event or its seats change. It is 0 if the list was read in the middle of a log entry that changes it.
 	Version uint64 `json:"version,omitzero"`
 }

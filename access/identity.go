@@ -85,8 +85,7 @@ func ParseSubject(text string) (string, bool) {
 		return user.String(), true
 	}
 
-	// The names of servers are in lower case. Those of people stay as they are written, because older
-	// servers compare them exactly.
+	// The names of servers are in lower case. Those of people stay as they are written, as in their tokens.
 	text = strings.TrimSpace(text)
 	kind, name, _ := strings.Cut(text, "/")
 	kind = strings.ToLower(kind)

@@ -33,8 +33,8 @@ const (
 	problemType = "application/problem+json"
 )
 
-// userAgent includes the version, because front ends hide custom IDs and event types from the old clients that send
-// none.
+// userAgent includes the version, because a front end of version 0.12.0 hides custom IDs and event types from a client
+// that sends none.
 const userAgent = "dems-client/" + version.Release
 
 const (

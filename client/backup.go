@@ -32,8 +32,7 @@ type SaveOptions struct {
 	// Progress, if not nil, is called periodically with the number of bytes received. It runs on the caller's
 	// goroutine.
 	Progress func(bytes int64)
-	// NoHistory omits the sealed segments of the history and the city log records from feature level 1. If the cluster
-	// is at level 1, SaveBackup then fails with UpgradeRequired.
+	// NoHistory omits the sealed segments of the history and the city log records from feature level 1.
 	NoHistory bool
 }
 

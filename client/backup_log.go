@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strconv"
 
-	"dems"
 	"dems/cluster"
 	"dems/internal/stored/logfile"
 )
@@ -20,8 +19,8 @@ type BackupLogView struct {
 }
 
 // BackupLog returns the next entries of the Raft log, as demsctl snapshot follow saves them. Pass 0 as after to get the
-// oldest entries that the nodes have, and then the Last of the previous result. It requires feature level 2, and the
-// auditor or operator role.
+// oldest entries that the nodes have, and then the Last of the previous result. It requires the auditor or operator
+// role.
 //
 // If the result has another Cluster or After than you expect, the log does not continue where you stopped. The nodes
 // have deleted those entries, or the cluster was restored or rolled back. Later entries are then useful only with a new
@@ -43,5 +42,5 @@ func (c *Client) BackupLog(ctx context.Context, after uint64) (*BackupLogView, e
 
 	path := "/v1/snapshot/log?after=" + strconv.FormatUint(after, 10)
 	_, err := c.do(ctx, &request{method: http.MethodGet, path: path, accept: streamType, decode: decode})
-	return view, explainOlder(err, dems.UpgradeRequired)
+	return view, err
 }

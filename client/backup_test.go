@@ -226,10 +226,40 @@ func newBackupClient(t *testing.T, id cluster.BackupID, give func(w http.Respons
 	return newClient(t, config)
 }
 
+// saveBackupWithOldRecords returns a backup of a cluster that has a booking of MTLC0001 from feature level 1. Such a backup
+// has the text of the city logs after its state.
+func saveBackupWithOldRecords(t *testing.T) (*client.BackupView, []byte) {
+	t.Helper()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	nodes, err := fakecluster.NewAtLevel1()
+	must(nodes, err)
+	event, customer := eventKey(t, dems.Seminar, "TORM100519"), userID(t, "MTLC0001")
+	must(nodes.Do(t.Context(), dems.Command{Op: dems.AddEvent, By: userID(t, "TORM0001"), Event: event, Capacity: 3}))
+	must(nodes.Do(t.Context(), dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: event}))
+	must(nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise}))
+
+	frontEnd, err := fakecluster.Start(nodes, "fe1")
+	must(frontEnd, err)
+	defer frontEnd.Close()
+
+	path := filepath.Join(t.TempDir(), "backup")
+	view, err := newClient(t, client.Config{Endpoints: []string{frontEnd.URL}}).SaveBackup(t.Context(), path, client.SaveOptions{})
+	must(view, err)
+	data, err := os.ReadFile(path)
+	must(data, err)
+	return view, data
+}
+
 // TestDamagedBackupIsNotSaved serves backups that are damaged, truncated, too long, or not the one
 // that the nodes have confirmed.
 func TestDamagedBackupIsNotSaved(t *testing.T) {
-	view, right := saveBackup(t)
+	view, right := saveBackupWithOldRecords(t)
 	flipped := func(at int) []byte {
 		damaged := slices.Clone(right)
 		damaged[at] ^= 0x10

@@ -178,7 +178,7 @@ func (b *batch) advance(ctx context.Context) error {
 				last = failed.err
 			}
 			if failed.again == never {
-				return explainOlder(b.giveUp(ctx, last), dems.UpgradeRequired)
+				return b.giveUp(ctx, last)
 			}
 
 			hopeless := failed.refused && c.config.FailFast && b.doubtful == 0

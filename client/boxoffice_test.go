@@ -9,13 +9,10 @@ import (
 	"dems/client"
 )
 
-// startRaised returns a system at level 2 whose user is a manager in Toronto, and an event there.
-func startRaised(t *testing.T, change func(*client.Config)) (*system, dems.EventKey) {
+// startWithEvent returns a system whose user is a manager in Toronto, and an event there.
+func startWithEvent(t *testing.T, change func(*client.Config)) (*system, dems.EventKey) {
 	t.Helper()
 	s := start(t, "TORM0001", 1, change)
-	if _, err := s.UpgradeCluster(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 	return s, eventKey(t, dems.Seminar, "TORM100519")
 }
 
@@ -33,7 +30,7 @@ func succeeding(t *testing.T) func(*client.Result, error) *client.Result {
 func TestTitlesStayText(t *testing.T) {
 	for _, title := range []string{"=1+1", "<script>", `Café "Zoë"; 東京`, `a\n&q=%41#`, "null", "👩‍🔬\u00a0\u2028"} {
 		folder, must := t.TempDir(), succeeding(t)
-		s, event := startRaised(t, withLog(t, folder))
+		s, event := startWithEvent(t, withLog(t, folder))
 		customer := userID(t, "MTLC0001")
 
 		patch := dems.NewPatch(dems.Details{Title: title, Description: title + "\n" + title})
@@ -56,7 +53,7 @@ func TestTitlesStayText(t *testing.T) {
 }
 
 func TestPutEventKeepsAColleaguesChange(t *testing.T) {
-	s, event := startRaised(t, nil)
+	s, event := startWithEvent(t, nil)
 	ctx, must := t.Context(), succeeding(t)
 	first := dems.NewPatch(dems.Details{Title: "First", Venue: "Hall"})
 
@@ -76,7 +73,7 @@ func TestPutEventKeepsAColleaguesChange(t *testing.T) {
 }
 
 func TestHoldsAndWaits(t *testing.T) {
-	s, event := startRaised(t, nil)
+	s, event := startWithEvent(t, nil)
 	ctx, must := t.Context(), succeeding(t)
 	holder, first, second := userID(t, "MTLC0001"), userID(t, "MTLC0002"), userID(t, "MTLC0003")
 	must(s.AddEvent(ctx, event, 1))

@@ -62,8 +62,7 @@ func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, er
 
 	ask := func() (*EventPage, error) {
 		r := &request{method: http.MethodGet, path: "/v1/events?" + query.Encode(), user: c.user}
-		page, err := record[EventPage](ctx, c, r, "browseEvents", NewKey(), asked)
-		return page, explainOlderParameter(err, "onSale")
+		return record[EventPage](ctx, c, r, "browseEvents", NewKey(), asked)
 	}
 	page, err := ask()
 	if err != nil || page.Unknown["/next"] == "" {

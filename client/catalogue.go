@@ -32,8 +32,7 @@ func (c *Client) AddType(ctx context.Context, name, label string) (*Result, erro
 		return nil, err
 	}
 
-	result, err := c.Do(ctx, dems.Command{Op: dems.AddType, Event: ofType, Label: label})
-	return result, explainOlder(err, dems.UpgradeRequired)
+	return c.Do(ctx, dems.Command{Op: dems.AddType, Event: ofType, Label: label})
 }
 
 // ListEventsOfType is like ListEventAvailability, but takes the name of any event type, including a custom one.
@@ -59,14 +58,12 @@ func parseType(name string) (dems.EventKey, error) {
 
 // Types returns the cluster's event types and their labels. Any role can call it.
 func (c *Client) Types(ctx context.Context) (*TypeList, error) {
-	list, err := fetch[TypeList](ctx, c, &request{method: http.MethodGet, path: "/v1/types", user: c.user})
-	return list, explainOlder(err, dems.UpgradeRequired)
+	return fetch[TypeList](ctx, c, &request{method: http.MethodGet, path: "/v1/types", user: c.user})
 }
 
 // Settings returns the cluster's settings, which operators can change. Any role can call it.
 func (c *Client) Settings(ctx context.Context) (*SettingsView, error) {
-	view, err := fetch[SettingsView](ctx, c, &request{method: http.MethodGet, path: "/v1/settings", user: c.user})
-	return view, explainOlder(err, dems.UpgradeRequired)
+	return fetch[SettingsView](ctx, c, &request{method: http.MethodGet, path: "/v1/settings", user: c.user})
 }
 
 // PutSettings replaces the cluster's settings. A nil MonthlyLimit removes the limit, whereas any other nil field
@@ -80,20 +77,18 @@ func (c *Client) PutCloseWhenOver(ctx context.Context, closes bool) (*SettingsVi
 	return c.putSettings(ctx, map[string]bool{"closeWhenOver": closes})
 }
 
-// PutCloseAtEnd is like PutSettings, but changes only CloseAtEnd. It requires feature level 8.
+// PutCloseAtEnd is like PutSettings, but changes only CloseAtEnd.
 func (c *Client) PutCloseAtEnd(ctx context.Context, closes bool) (*SettingsView, error) {
 	return c.putSettings(ctx, map[string]bool{"closeAtEnd": closes})
 }
 
-// PutOfflineDoors is like PutSettings, but changes only OfflineDoors. It requires feature level 9.
+// PutOfflineDoors is like PutSettings, but changes only OfflineDoors.
 func (c *Client) PutOfflineDoors(ctx context.Context, allows bool) (*SettingsView, error) {
 	return c.putSettings(ctx, map[string]bool{"offlineDoors": allows})
 }
 
 func (c *Client) putSettings(ctx context.Context, body any) (*SettingsView, error) {
-	view, err := fetch[SettingsView](ctx, c, &request{method: http.MethodPut, path: "/v1/settings", body: body})
-	err = explainOlderField(explainOlder(err, dems.UpgradeRequired), "closeAtEnd")
-	return view, explainOlderField(err, "offlineDoors")
+	return fetch[SettingsView](ctx, c, &request{method: http.MethodPut, path: "/v1/settings", body: body})
 }
 
 // PutCityZone sets a city's time zone, such as America/Vancouver. If name is not empty, it also adds or renames the
@@ -129,33 +124,19 @@ func zonesOf(registry []byte) (zones []dems.CityZone) {
 }
 
 // Catalogue returns the cluster's cities, time zones, event types and settings, using three requests. The catalogue's
-// Parse methods interpret names in the same way as the cluster. Below feature level 3, it contains the three built-in
-// types and the default settings.
+// Parse methods interpret names in the same way as the cluster.
 func (c *Client) Catalogue(ctx context.Context) (*dems.Catalogue, error) {
 	registry, err := c.registry(ctx, c.user)
 	if err != nil {
 		return nil, err
 	}
-	catalogue := &dems.Catalogue{Cities: registry.Cities, Zones: registry.Zones, Settings: dems.DefaultSettings()}
-
 	list, err := c.Types(ctx)
-	switch {
-	case err == nil:
-		catalogue.Types = list.Types
-	case dems.CodeOf(err) == dems.UpgradeRequired:
-		for _, eventType := range dems.EventTypes {
-			catalogue.Types = append(catalogue.Types, dems.NamedType{Name: eventType.String()})
-		}
-	default:
+	if err != nil {
 		return nil, err
 	}
-
 	view, err := c.Settings(ctx)
-	switch {
-	case err == nil:
-		catalogue.Settings = view.Settings
-	case dems.CodeOf(err) != dems.UpgradeRequired:
+	if err != nil {
 		return nil, err
 	}
-	return catalogue, nil
+	return &dems.Catalogue{Cities: registry.Cities, Zones: registry.Zones, Types: list.Types, Settings: view.Settings}, nil
 }

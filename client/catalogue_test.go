@@ -135,16 +135,6 @@ func TestCatalogue(t *testing.T) {
 		Zones:  []dems.CityZone{{City: toronto, Zone: "America/Toronto"}},
 		Types:  []dems.NamedType{{Name: "play", Label: "Plays"}},
 	}, catalogue)
-
-	older := clientOf(t, func(request *http.Request) (*http.Response, error) {
-		if request.URL.Path == "/v1/registry" {
-			return jsonAnswer(200, "application/json", "{"+registry+"}"), nil
-		}
-		return problemAnswer(404, dems.NotFound), nil
-	}, nil)
-	catalogue, err = older.Catalogue(t.Context())
-	check(t, err, dems.DefaultSettings(), catalogue.Settings)
-	check(t, nil, len(dems.EventTypes), len(catalogue.Types))
 }
 
 func TestOwnChangesAndLinesAreReadAsWritten(t *testing.T) {

@@ -2,10 +2,8 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -56,28 +54,24 @@ type Trimmed struct {
 // node and front end confirms that it supports the new level. Like PutNode, RemoveNode and PutCity, it requires the
 // operator role and is safe to retry.
 func (c *Client) UpgradeCluster(ctx context.Context) (*Upgraded, error) {
-	upgraded, err := fetch[Upgraded](ctx, c, &request{method: http.MethodPost, path: "/v1/cluster/upgrade"})
-	return upgraded, explainOlder(err, dems.UpgradeBlocked)
+	return fetch[Upgraded](ctx, c, &request{method: http.MethodPost, path: "/v1/cluster/upgrade"})
 }
 
-// UpgradeClusterTo is like UpgradeCluster, but raises the cluster to the given level instead of the highest one. Front
-// ends older than version 0.3.0 reject it with MalformedRequest.
+// UpgradeClusterTo is like UpgradeCluster, but raises the cluster to the given level instead of the highest one.
 func (c *Client) UpgradeClusterTo(ctx context.Context, level cluster.Level) (*Upgraded, error) {
 	path := fmt.Sprintf("/v1/cluster/upgrade?to=%d", level)
-	upgraded, err := fetch[Upgraded](ctx, c, &request{method: http.MethodPost, path: path})
-	return upgraded, explainOlder(err, dems.UpgradeBlocked)
+	return fetch[Upgraded](ctx, c, &request{method: http.MethodPost, path: path})
 }
 
 // PutNode adds a node at address (HOST:PORT), or changes an existing node's address. It returns as soon as the change
 // has been accepted. A new node has finished joining when ClusterStatus shows its phase as cluster.Joined. The request
-// can be rejected with UpgradeRequired or UnsafeChange.
+// can be rejected with UnsafeChange.
 func (c *Client) PutNode(ctx context.Context, id cluster.NodeID, address string) (*NodeChange, error) {
 	return c.changeNode(ctx, http.MethodPut, id, map[string]string{"address": address})
 }
 
 // RemoveNode permanently removes a node. It returns as soon as the change has been accepted, and the removal is
-// complete when ClusterStatus no longer lists the node. The request can be rejected with UpgradeRequired, UnsafeChange
-// or NotFound.
+// complete when ClusterStatus no longer lists the node. The request can be rejected with UnsafeChange or NotFound.
 func (c *Client) RemoveNode(ctx context.Context, id cluster.NodeID) (*NodeChange, error) {
 	return c.changeNode(ctx, http.MethodDelete, id, nil)
 }
@@ -89,12 +83,11 @@ func (c *Client) changeNode(ctx context.Context, method string, id cluster.NodeI
 	}
 
 	r := &request{method: method, path: "/v1/cluster/nodes/" + string(id), body: body}
-	changed, err := fetch[NodeChange](ctx, c, r)
-	return changed, explainOlder(err, dems.UpgradeRequired)
+	return fetch[NodeChange](ctx, c, r)
 }
 
 // PutCity adds or renames a city. Once it returns, the city is available on every front end. The request can be
-// rejected with UpgradeRequired, or with UnsafeChange if the cluster already has dems.MaxCities cities.
+// rejected with UnsafeChange if the cluster already has dems.MaxCities cities.
 func (c *Client) PutCity(ctx context.Context, city dems.City, name string) (*CityChange, error) {
 	return c.putCity(ctx, city, map[string]string{"name": name})
 }
@@ -108,55 +101,13 @@ func (c *Client) putCity(ctx context.Context, city dems.City, body map[string]st
 	}
 
 	r := &request{method: http.MethodPut, path: "/v1/cities/" + city.String(), body: body}
-	changed, err := fetch[CityChange](ctx, c, r)
-	return changed, explainOlder(err, dems.UpgradeRequired)
+	return fetch[CityChange](ctx, c, r)
 }
 
 // TrimHistory permanently deletes, on all nodes, the history segments that are entirely older than before. It requires
-// the operator role, and is safe to retry. The request can be rejected with UpgradeRequired, or with MalformedRequest
-// if before is more than a day in the future.
+// the operator role, and is safe to retry. The request can be rejected with MalformedRequest if before is more
+// than a day in the future.
 func (c *Client) TrimHistory(ctx context.Context, before time.Time) (*Trimmed, error) {
 	body := map[string]string{"before": before.UTC().Format(time.RFC3339Nano)}
-	trimmed, err := fetch[Trimmed](ctx, c, &request{method: http.MethodPost, path: "/v1/history/trim", body: body})
-	return trimmed, explainOlder(err, dems.UpgradeRequired)
-}
-
-// explainOlder recognises the error of an older front end that lacks the requested route, and replaces it with one that
-// has code and advises an upgrade. Any other err is returned unchanged.
-func explainOlder(err error, code dems.Code) error {
-	failed, ok := errors.AsType[*Error](err)
-	if !ok || !isUnknownRoute(failed) {
-		return err
-	}
-	return olderFrontEnd(failed, code)
-}
-
-// isUnknownRoute reports whether failed says that the front end has no route for the path. That error is NotFound with
-// the default message, whereas a missing resource has a specific message.
-func isUnknownRoute(failed *Error) bool {
-	return failed.Code == dems.NotFound && failed.Detail == dems.NotFound.Advice()
-}
-
-// explainOlderParameter returns UpgradeRequired if err says that the front end doesn't know the query parameter name.
-func explainOlderParameter(err error, name string) error {
-	return explainUnknown(err, `unknown query parameter "`+name+`"`)
-}
-
-// explainOlderField returns UpgradeRequired if err says that the front end doesn't know the body field name.
-func explainOlderField(err error, name string) error {
-	return explainUnknown(err, `unknown field "`+name+`"`)
-}
-
-func explainUnknown(err error, phrase string) error {
-	failed, ok := errors.AsType[*Error](err)
-	if !ok || failed.Code != dems.MalformedRequest || !strings.Contains(failed.Detail, phrase) {
-		return err
-	}
-	return olderFrontEnd(failed, dems.UpgradeRequired)
-}
-
-func olderFrontEnd(failed *Error, code dems.Code) error {
-	return &Error{Code: code, Status: failed.Status, Endpoint: failed.Endpoint, Key: failed.Key, Detail: fmt.Sprintf(
-		"The front end at %s does not support this request. Run the new version on every node and front end, then run demsctl "+
-			"cluster upgrade --yes.", failed.Endpoint)}
+	return fetch[Trimmed](ctx, c, &request{method: http.MethodPost, path: "/v1/history/trim", body: body})
 }

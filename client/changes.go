@@ -65,7 +65,7 @@ func (q *ChangesQuery) ofType() dems.EventKey {
 type ChangePage struct {
 	Cluster  string        // the cluster's ID
 	Position dems.Position // the After value for the next page; with filters, it can be past the last change
-	Bookmark string        // Position plus a check on the history; "" from front ends older than 0.3.0
+	Bookmark string        // Position plus a check on the history; "" if the front end could not compute one
 	Changes  []dems.Change
 	Lines    [][]byte  // each change's JSON as received, including fields that this client doesn't know
 	Unknown  []Unknown // for each change, the operation, values and fields that this client doesn't know
@@ -74,7 +74,7 @@ type ChangePage struct {
 	// requested.
 	More bool
 	// Restored is the position at which the cluster was restored from a backup. It is set only on a page that begins
-	// with the oldest change, if that is from before the restore. Front ends older than 0.11.0 leave it zero.
+	// with the oldest change, if that is from before the restore.
 	Restored dems.Position
 }
 
@@ -199,21 +199,8 @@ func (f *feed) persist(ctx context.Context) (*ChangePage, error) {
 }
 
 // ask requests the next page, with only the retries that every request gets.
-func (f *feed) ask(ctx context.Context) (*ChangePage, error) {
+func (f *feed) ask(ctx context.Context) (page *ChangePage, err error) {
 	values := f.query.values()
-	if f.query.Bookmark == "" {
-		return f.askWith(ctx, values)
-	}
-
-	values.Set("after", f.query.Bookmark)
-	page, err := f.askWith(ctx, values)
-	if dems.CodeOf(err) == dems.MalformedRequest { // front ends before 0.3.0 accept a position, but no bookmark
-		return f.askWith(ctx, f.query.values())
-	}
-	return page, err
-}
-
-func (f *feed) askWith(ctx context.Context, values url.Values) (page *ChangePage, err error) {
 	r := &request{method: http.MethodGet, accept: linesType, user: f.client.user, inspect: f.checkCluster}
 
 	if f.query.Follow && f.begun { // the first request doesn't wait, so the caller learns the cluster and position
@@ -227,14 +214,17 @@ func (f *feed) askWith(ctx context.Context, values url.Values) (page *ChangePage
 		return failed
 	}
 	err = f.client.doStream(ctx, r)
-	return page, explainOlder(err, dems.UpgradeRequired)
+	return page, err
 }
 
 func (q *ChangesQuery) values() url.Values {
 	values := url.Values{}
-	if q.After != nil {
+	switch {
+	case q.Bookmark != "":
+		values.Set("after", q.Bookmark)
+	case q.After != nil:
 		values.Set("after", q.After.String())
-	} else if q.FromNow {
+	case q.FromNow:
 		values.Set("after", "now")
 	}
 	if q.Limit != 0 {

@@ -10,13 +10,11 @@ import (
 	"dems/client"
 )
 
-func TestBookmarksBesideOlderFrontEnds(t *testing.T) {
+func TestBookmarkIsKeptUntilThePositionMoves(t *testing.T) {
 	more := []string{"Dems-More", "true"}
 	answers := []*http.Response{
 		linesAnswer(http.NoBody, "2.0", append(more, "Dems-Bookmark", "2.0-bbbbbbbb")...),
-		problemAnswer(400, dems.MalformedRequest),
 		linesAnswer(http.NoBody, "2.0", more...),
-		problemAnswer(400, dems.MalformedRequest),
 		linesAnswer(strings.NewReader(changeLine(3)), "3.0", more...),
 		linesAnswer(http.NoBody, "3.0", append(more, "Dems-Bookmark", "3.0-cccccccc")...),
 		problemAnswer(410, dems.HistoryGone),
@@ -35,7 +33,7 @@ func TestBookmarksBesideOlderFrontEnds(t *testing.T) {
 		got = append(got, page.Bookmark)
 	}
 
-	check(t, nil, "[1.0-aaaaaaaa 2.0-bbbbbbbb 2.0 2.0-bbbbbbbb 2.0 3.0 3.0-cccccccc]", fmt.Sprint(asked))
+	check(t, nil, "[1.0-aaaaaaaa 2.0-bbbbbbbb 2.0-bbbbbbbb 3.0 3.0-cccccccc]", fmt.Sprint(asked))
 	check(t, nil, []string{"2.0-bbbbbbbb", "2.0-bbbbbbbb", "", "3.0-cccccccc"}, got)
 }
 

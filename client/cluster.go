@@ -118,8 +118,7 @@ func (c *Client) CityLog(ctx context.Context, city dems.City, from uint64) (*Cit
 	if !city.Valid() {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: "A city must be three letters, such as TOR."}
 	}
-	r := &request{method: http.MethodGet, path: fmt.Sprintf("/v1/logs/%s?from=%d", city, from), accept: linesType,
-		decode: checkLogEnd}
+	r := &request{method: http.MethodGet, path: fmt.Sprintf("/v1/logs/%s?from=%d", city, from), accept: linesType}
 	answer, err := c.do(ctx, r)
 	if err != nil {
 		return nil, err

@@ -41,7 +41,7 @@ func TestClusterStatus(t *testing.T) {
 		t.Fatalf("%+v", view)
 	}
 	want := cluster.NodeView{ID: "n3", Incarnation: 2, State: "down", Suffrage: cluster.Voter, Strikes: 1,
-		MaxLevel: cluster.MaxLevel}
+		MaxLevel: cluster.MaxLevel, Address: "127.0.0.1:7003", Phase: cluster.Joined}
 	want.Problems = cluster.NewProblems(cluster.Problemf(cluster.Unreachable, "It does not respond to this front end."))
 	check(t, err, want, view.Nodes[2])
 }
@@ -94,7 +94,8 @@ func TestCityLog(t *testing.T) {
 func TestIncidents(t *testing.T) {
 	s := start(t, "", 1, nil)
 	list, err := s.Incidents(t.Context(), 0)
-	check(t, err, 0, len(list.Incidents))
+	check(t, err, 1, len(list.Incidents))
+	afterTheRaise := list.Incidents[0].Sequence + 1
 	for _, incident := range []cluster.Incident{
 		{Kind: cluster.AccusationIncident, Node: "n2", Incarnation: 1, By: "fe1", Index: 7, Expected: "a", Answered: "b", Detail: "c"},
 		{Kind: cluster.NoMajorityIncident, By: "fe1"},
@@ -104,11 +105,11 @@ func TestIncidents(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	list, err = s.Incidents(t.Context(), 0)
+	list, err = s.Incidents(t.Context(), afterTheRaise)
 	if err != nil || len(list.Incidents) != 2 {
 		t.Fatalf("%v, %+v", err, list)
 	}
-	when := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	when := time.Date(2026, 1, 2, 3, 4, 6, 0, time.UTC)
 	last := list.Incidents[1].Sequence
 	want := []cluster.Incident{
 		{Sequence: last - 2, Time: when, Kind: cluster.AccusationIncident, Node: "n2", Incarnation: 1, By: "fe1", Index: 7, Expected: "a", Answered: "b", Detail: "c"},
@@ -145,7 +146,7 @@ func TestReplaceNode(t *testing.T) {
 	check(t, err, 2, view.Nodes[1].Incarnation)
 	list, err := s.Incidents(t.Context(), 0)
 	var kinds []string
-	for _, incident := range list.Incidents {
+	for _, incident := range list.Incidents[1:] { // the first is the raise
 		kinds = append(kinds, incident.Kind.String()+" "+string(incident.Node))
 	}
 	check(t, err, "conviction n2, removal n2, readdition n2", strings.Join(kinds, ", "))

@@ -35,7 +35,7 @@ type FoundContacts struct {
 }
 
 // GetContact returns a customer's name and email address, or fails with ContactNotFound. Like all methods for contacts,
-// it requires feature level 10, and keeps names and addresses out of the user log.
+// it keeps names and addresses out of the user log.
 func (c *Client) GetContact(ctx context.Context, customer dems.UserID) (*Contact, error) {
 	return askContact[Contact](ctx, c, "getContact", customer, &request{method: http.MethodGet, personal: true})
 }
@@ -125,6 +125,5 @@ func askContacts[T any, A answer[T]](ctx context.Context, c *Client, op string, 
 		r.key = id
 	}
 
-	result, err := record[T, A](ctx, c, r, op, id, logged)
-	return result, explainOlder(err, dems.UpgradeRequired)
+	return record[T, A](ctx, c, r, op, id, logged)
 }

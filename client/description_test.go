@@ -25,7 +25,7 @@ func TestEveryOperationHasAMethod(t *testing.T) {
 
 func TestEveryOperationIsSentAndLoggedAsDescribed(t *testing.T) {
 	folder := t.TempDir()
-	s, _ := startRaised(t, withLog(t, folder))
+	s, _ := startWithEvent(t, withLog(t, folder))
 	before := len(s.frontEnds[0].Requests())
 
 	for i, op := range dems.Ops() {

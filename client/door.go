@@ -17,7 +17,7 @@ type DoorListView struct {
 
 // DoorList returns the list with which a door scanner can admit guests to event while it is offline. Pass 0 as since to
 // get the complete list. Afterwards, pass the Version of your list, and apply the result with dems.DoorList.Apply. It
-// requires feature level 9, the setting OfflineDoors, and a door or manager in the event's city.
+// requires the setting OfflineDoors, and a door or manager in the event's city.
 func (c *Client) DoorList(ctx context.Context, event dems.EventKey, since uint64) (*DoorListView, error) {
 	path, err := pathOfEvent(event)
 	if err != nil {
@@ -26,19 +26,11 @@ func (c *Client) DoorList(ctx context.Context, event dems.EventKey, since uint64
 
 	path += "/door-list?since=" + strconv.FormatUint(since, 10)
 	r := &request{method: http.MethodGet, path: path, user: c.user, long: true, compressed: true}
-	list, err := fetch[DoorListView](ctx, c, r)
-	return list, explainOlder(err, dems.UpgradeRequired)
+	return fetch[DoorListView](ctx, c, r)
 }
 
-// CheckInAt is like CheckIn, for a guest who was admitted at scannedAt while the scanner was offline. It requires feature
-// level 9. To send a check-out or an undo late, call Do with the ticket's CheckedIn as dems.Command.ScannedAt.
+// CheckInAt is like CheckIn, for a guest who was admitted at scannedAt while the scanner was offline. To send a
+// check-out or an undo late, call Do with the ticket's CheckedIn as dems.Command.ScannedAt.
 func (c *Client) CheckInAt(ctx context.Context, event dems.EventKey, code string, scannedAt time.Time) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.CheckIn, Event: event, Code: dems.ScannedCode(code), ScannedAt: scannedAt})
-}
-
-// explainOlderScan returns UpgradeRequired if err comes from a front end that doesn't know the parameters of a late scan.
-func explainOlderScan(err error) error {
-	err = explainOlderField(err, dems.ParamScannedAt.String())
-	err = explainOlderField(err, dems.ParamCheckedIn.String())
-	return explainUnknown(err, `unknown query parameter "`+dems.ParamCheckedIn.String()+`"`)
 }

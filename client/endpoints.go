@@ -76,9 +76,9 @@ func normalEndpoint(endpoint string) (string, error) {
 // checkEndpointPath returns a failure if rejected was caused by a wrong path in endpoint, and otherwise nil.
 //
 // The URL alone doesn't tell, because a proxy can serve DEMS under any prefix, even /v1. Neither does rejected, because
-// an older front end that lacks the route responds in the same way. So this asks for a route that every version has.
+// a missing node or a disabled route has the same code. So this asks for a route that every front end has.
 func (c *Client) checkEndpointPath(ctx context.Context, endpoint string, rejected *Error) *failure {
-	if !isUnknownRoute(rejected) && rejected.Code != dems.MethodNotAllowed {
+	if rejected.Code != dems.NotFound && rejected.Code != dems.MethodNotAllowed {
 		return nil
 	}
 	parsed, err := url.Parse(endpoint)
@@ -110,5 +110,5 @@ func (c *Client) lacksRoute(ctx context.Context, address string) bool {
 
 	body, _ := io.ReadAll(io.LimitReader(answer.Body, maxLineBytes)) // judgeProblem ignores a truncated body
 	failed := judgeProblem(answer, body)
-	return failed != nil && isUnknownRoute(failed.err)
+	return failed != nil && failed.err.Code == dems.NotFound
 }

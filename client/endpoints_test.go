@@ -13,7 +13,7 @@ import (
 )
 
 // proxyUnder returns the URL of a proxy that serves frontEnd under prefix. The URL doesn't include prefix. Requests for
-// missingRoute get the response of an older front end that lacks it.
+// missingRoute get the response for an unknown route.
 func proxyUnder(t *testing.T, prefix, frontEnd, missingRoute string) string {
 	t.Helper()
 	target, err := url.Parse(frontEnd)
@@ -93,7 +93,7 @@ func TestProxyCanServeUnderV1(t *testing.T) {
 			t.Errorf("under %s: %v", prefix, err)
 		}
 		_, err := api.Export(t.Context(), nil)
-		wantError(t, err, dems.UpgradeRequired)
+		wantError(t, err, dems.NotFound)
 	}
 }
 

@@ -20,7 +20,7 @@ type Exported struct {
 	Cluster  string
 	Position dems.Position
 	Lines    int
-	Bookmark string // Position plus a check on the history, for ChangesQuery; "" from front ends older than 0.3.0
+	Bookmark string // Position plus a check on the history, for ChangesQuery; "" if the front end could not compute one
 }
 
 // Export reads the cluster's data at a single position in the change feed. It calls each for every added or labelled
@@ -55,7 +55,7 @@ func (c *Client) ExportLines(ctx context.Context, each func(ExportedLine) error)
 		return nil, e.stopped
 	}
 	if err != nil {
-		return nil, explainOlder(err, dems.UpgradeRequired)
+		return nil, err
 	}
 	return &e.Exported, nil
 }

@@ -51,7 +51,7 @@ func TestExportFailsOverBeforeItsFirstLine(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		want := client.Exported{Cluster: "c1", Position: dems.Position{Index: 812, Place: 3}, Lines: 2}
+		want := client.Exported{Cluster: "c1", Position: dems.Position{Index: 812, Offset: 3}, Lines: 2}
 		if *exported != want || lines[0].Event.Details.Title != "=1+1" || lines[1].Customer != userID(t, "MTLC0001") {
 			t.Errorf("got %+v with %+v", exported, lines)
 		}

@@ -31,7 +31,7 @@ type Spreadsheet struct {
 	Shorten     bool     // truncates texts that are too long
 	OwnIDs      bool     // assigns a custom ID to every new event
 	SkipInvalid bool     // skips rows that have problems
-	OverLimit   bool     // exempts orders from seatsPerCustomer; requires feature level 8
+	OverLimit   bool     // exempts orders from seatsPerCustomer
 
 	Set      []string // values for all rows as column=value, such as date=2031-03-04
 	Only     []string // filters that select rows as heading=values, such as Status=Paid,Attending
@@ -39,7 +39,7 @@ type Spreadsheet struct {
 	Earliest *int     // start times without AM or PM before this hour are read as PM; 0 for a 24-hour clock
 	Zones    string   // "keep" or "convert": what to do with times that aren't in the city's time zone
 
-	Contacts       bool   // also stores the guests' names and email addresses; requires feature level 10
+	Contacts       bool   // also stores the guests' names and email addresses
 	ContactChanges string // "apply" or "keep": what to do with a contact that needs confirmation
 	Accounts       string // "use" or "ignore": what to do with a new row that has the name and address of an account
 }
@@ -96,7 +96,7 @@ func (c *Client) Import(ctx context.Context, file *Spreadsheet, plan string) (*I
 }
 
 // FindAccounts returns the contacts that can sign in with one of addresses, of which there can be up to dems.MaxPage. It
-// is for managers, and requires feature level 10.
+// is for managers.
 func (c *Client) FindAccounts(ctx context.Context, addresses []string) ([]dems.Contact, error) {
 	if len(addresses) == 0 {
 		return nil, nil
@@ -131,10 +131,7 @@ func upload[T any](ctx context.Context, c *Client, r *request, file *Spreadsheet
 	}
 
 	if err := c.doStream(ctx, r); err != nil {
-		for _, name := range []string{"over-limit", "contacts", "contact-changes", "accounts"} {
-			err = explainOlderParameter(err, name)
-		}
-		return nil, explainOlder(err, dems.UpgradeRequired)
+		return nil, err
 	}
 	return result, nil
 }

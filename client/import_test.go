@@ -9,7 +9,7 @@ import (
 )
 
 func TestImport(t *testing.T) {
-	s, _ := startRaised(t, nil)
+	s, _ := startWithEvent(t, nil)
 	file := &client.Spreadsheet{
 		Name: "gigs.csv", Content: []byte("Date,Time,Artists\n03/04,19:00,Trio\nSoon,19:00,Duo\n"),
 	}
@@ -40,7 +40,7 @@ func TestImport(t *testing.T) {
 }
 
 func TestImportTakesAnswers(t *testing.T) {
-	s, _ := startRaised(t, nil)
+	s, _ := startWithEvent(t, nil)
 	file := &client.Spreadsheet{
 		Content: []byte("Date,Time,Title,Room\n20 Dec,7:30,Trio,A\n5 Jan,9 PM PST,Duo,A\n6 Jan,9 PM,Solo,B\n"),
 		Set:     []string{"type=seminar", "seats=80"}, Only: []string{"Room=A"}, Year: 2031,
@@ -56,7 +56,7 @@ func TestImportTakesAnswers(t *testing.T) {
 }
 
 func TestPreviewPlan(t *testing.T) {
-	s, _ := startRaised(t, nil)
+	s, _ := startWithEvent(t, nil)
 	file := &client.PlanFile{Content: []byte("Row,Seats\nA,8\nB,10\n"), Category: "stalls"}
 
 	preview, err := s.PreviewPlan(t.Context(), file)

@@ -33,19 +33,19 @@ type MailStatus struct {
 // IsOn reports whether changes cause messages. While email is paused, they are queued.
 func (s *MailStatus) IsOn() bool { return s.State == "on" || s.State == "paused" }
 
-// MailStatus returns the state of email. Like all methods for email except TestMail, it requires feature level 10.
+// MailStatus returns the state of email.
 func (c *Client) MailStatus(ctx context.Context) (*MailStatus, error) {
-	return askMail[MailStatus](ctx, c, &request{method: http.MethodGet, path: "/v1/mail", user: c.user})
+	return fetch[MailStatus](ctx, c, &request{method: http.MethodGet, path: "/v1/mail", user: c.user})
 }
 
 // StartMail resumes email after a restore or StopMail. unsent is "send" or "drop", or "" if there are no unsent messages.
 func (c *Client) StartMail(ctx context.Context, unsent string) (*MailStatus, error) {
-	return askMail[MailStatus](ctx, c, &request{method: http.MethodPost, path: "/v1/mail/start", body: unsentBody{unsent}})
+	return fetch[MailStatus](ctx, c, &request{method: http.MethodPost, path: "/v1/mail/start", body: unsentBody{unsent}})
 }
 
 // StopMail stops all email except sign-in codes. It keeps the unsent messages, unless unsent is "drop".
 func (c *Client) StopMail(ctx context.Context, unsent string) (*MailStatus, error) {
-	return askMail[MailStatus](ctx, c, &request{method: http.MethodPost, path: "/v1/mail/stop", body: unsentBody{unsent}})
+	return fetch[MailStatus](ctx, c, &request{method: http.MethodPost, path: "/v1/mail/stop", body: unsentBody{unsent}})
 }
 
 type unsentBody struct {
@@ -62,7 +62,7 @@ type MailTest struct {
 // TestMail has one front end send a test message to address.
 func (c *Client) TestMail(ctx context.Context, address string) (*MailTest, error) {
 	r := &request{method: http.MethodPost, path: "/v1/mail/test", body: map[string]string{"email": address}, once: true}
-	return askMail[MailTest](ctx, c, r)
+	return fetch[MailTest](ctx, c, r)
 }
 
 // Audience counts the customers who have tickets for an event, by whether they have a working address.
@@ -93,7 +93,7 @@ func (c *Client) audience(ctx context.Context, event dems.EventKey, query string
 	if err != nil {
 		return nil, err
 	}
-	return askMail[Audience](ctx, c, &request{method: http.MethodGet, path: path + "/audience" + query, user: c.user})
+	return fetch[Audience](ctx, c, &request{method: http.MethodGet, path: path + "/audience" + query, user: c.user})
 }
 
 // QueuedMail is the result of WriteToGuests and ResendTickets.
@@ -137,8 +137,7 @@ func (c *Client) queueMail(ctx context.Context, op string, event dems.EventKey, 
 	r.path = path + r.path
 	r.user = c.user
 	logged := members(`,"eventType":"` + event.TypeString() + `","eventID":"` + event.ID.String() + `"`)
-	queued, err := record[QueuedMail](ctx, c, r, op, r.key, logged)
-	return queued, explainOlder(err, dems.UpgradeRequired)
+	return record[QueuedMail](ctx, c, r, op, r.key, logged)
 }
 
 // UnsentMail is a page of unsent messages. A page can be empty even if others follow.
@@ -171,12 +170,7 @@ func (c *Client) UnsentMail(ctx context.Context, event dems.EventKey, after stri
 	if after != "" {
 		query.Set("after", after)
 	}
-	return askMail[UnsentMail](ctx, c, &request{method: http.MethodGet, path: "/v1/mail/unsent?" + query.Encode(), user: c.user, long: true})
-}
-
-func askMail[T any, A answer[T]](ctx context.Context, c *Client, r *request) (*T, error) {
-	result, err := fetch[T, A](ctx, c, r)
-	return result, explainOlder(err, dems.UpgradeRequired)
+	return fetch[UnsentMail](ctx, c, &request{method: http.MethodGet, path: "/v1/mail/unsent?" + query.Encode(), user: c.user, long: true})
 }
 
 func pathOfEvent(event dems.EventKey) (string, error) {

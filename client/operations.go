@@ -7,8 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 
-	"dems/internal/feature"
-
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
@@ -137,18 +135,7 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	if c.config.UserLog != nil {
 		asked = command.AppendMembers(nil, command.Op.LoggedParameters())
 	}
-	result, err := record[Result](ctx, c, r, command.Op.String(), id, asked)
-	// An older front end may not know the route or one of the parameters. Report that as UpgradeRequired.
-	if feature.Has(command.Op.Describe().Level, feature.Tickets) {
-		err = explainOlder(err, dems.UpgradeRequired)
-	}
-	if command.OverLimit {
-		err = explainOlderField(err, dems.ParamOverLimit.String())
-	}
-	if !command.ScannedAt.IsZero() {
-		err = explainOlderScan(err)
-	}
-	return result, err
+	return record[Result](ctx, c, r, command.Op.String(), id, asked)
 }
 
 // record is like fetch, but also writes the operation op to the user log, with the given id and the parameters in
@@ -181,7 +168,7 @@ func requestOf(command *dems.Command) *request {
 	r := &request{method: command.Op.Describe().Method, path: command.Target(), condition: command.If}
 	r.long = command.Op.Describe().Large || command.Op == dems.RemoveEvent
 
-	inBody := command.Op.Places().Body
+	inBody := command.Op.Locations().Body
 	if inBody != 0 {
 		r.body = members(command.AppendMembers(make([]byte, 0, 128), inBody)).object()
 	}

@@ -20,36 +20,49 @@ func TestEveryOperation(t *testing.T) {
 	seminar, later := eventKey(t, dems.Seminar, "TORM100519"), eventKey(t, dems.Seminar, "TORA100519")
 	conference := eventKey(t, dems.Conference, "TORE100519")
 	customer := userID(t, "MTLC0001")
+	revisions := make(map[dems.EventKey]uint64) // each addEvent takes the next one
 	view := func(key dems.EventKey, booked uint32) dems.EventBody {
-		return dems.EventBody{ID: key.ID, Type: key.Type, City: key.ID.City, Capacity: 3, Booked: booked, Available: 3 - booked}
+		return dems.EventBody{
+			ID: key.ID, Type: key.Type, City: key.ID.City, Capacity: 3, Booked: booked, Available: 3 - booked, Revision: revisions[key],
+		}
 	}
-	for _, event := range []dems.EventKey{seminar, later, conference} {
+	oneSeat := dems.Party{Seats: 1}
+	for i, event := range []dems.EventKey{seminar, later, conference} {
+		revisions[event] = uint64(i + 1)
 		added, err := s.AddEvent(ctx, event, 3)
 		check(t, err, dems.Created, added.Outcome)
 		check(t, err, view(event, 0), added.Event)
 	}
+	revisions[seminar] = 4
 	updated, err := s.AddEvent(ctx, seminar, 3)
 	check(t, err, dems.Updated, updated.Outcome)
 	booked, err := s.BookEvent(ctx, customer, seminar)
-	check(t, err, dems.BookingBody{Customer: customer, ID: seminar.ID, Type: seminar.Type}, booked.Booking)
+	check(t, err, dems.BookingBody{Customer: customer, ID: seminar.ID, Type: seminar.Type, Party: dems.Party{Seats: 1, Ticket: 1}},
+		booked.Booking)
 	check(t, err, dems.Booked, booked.Outcome)
 	single, err := s.GetEvent(ctx, seminar)
 	check(t, err, view(seminar, 1), single.Event)
 	shown, err := s.GetBooking(ctx, customer, dems.EventKey{ID: seminar.ID})
-	check(t, err, booked.Booking, shown.Booking)
+	check(t, err, 1, len(*shown.Booking.Tickets))
+	tickets := &[]dems.TicketBody{{Number: 1, Code: (*shown.Booking.Tickets)[0].Code}}
+	check(t, err, dems.BookingBody{Customer: customer, ID: seminar.ID, Type: seminar.Type, Party: oneSeat, Tickets: tickets}, shown.Booking)
 	bookings, err := s.ListBookings(ctx, seminar, 0, 1)
 	check(t, err, []dems.BookingBody{{Customer: customer, Party: dems.Party{Ticket: 1}}}, bookings.Bookings)
 	preview, err := s.PreviewRemoval(ctx, seminar, dems.Rebook)
-	check(t, err, []dems.AffectedBody{{Customer: customer, Outcome: dems.Rebooked, ID: later.ID}}, preview.Affected)
+	moved := dems.AffectedBody{
+		Customer: customer, Outcome: dems.Rebooked, ID: later.ID, Party: oneSeat, Tickets: &[]uint64{1}, Used: new(uint32),
+	}
+	check(t, err, []dems.AffectedBody{moved}, preview.Affected)
 	listed, err := s.ListEventAvailability(ctx, dems.Seminar)
 	check(t, err, []dems.EventBody{view(seminar, 1), view(later, 0)}, listed.Events)
 	check(t, err, dems.Seminar, listed.Type)
 	schedule, err := s.GetBookingSchedule(ctx, customer)
-	check(t, err, []dems.BookingBody{{ID: seminar.ID, Type: seminar.Type, City: seminar.ID.City}}, schedule.Bookings)
+	check(t, err, []dems.BookingBody{{ID: seminar.ID, Type: seminar.Type, City: seminar.ID.City, Party: oneSeat, Tickets: tickets}},
+		schedule.Bookings)
 	check(t, err, customer, schedule.Customer)
 	swapped, err := s.SwapEvent(ctx, customer, conference, seminar)
 	check(t, err, dems.BookingBody{ID: seminar.ID, Type: seminar.Type}, swapped.Old)
-	check(t, err, dems.BookingBody{ID: conference.ID, Type: conference.Type}, swapped.New)
+	check(t, err, dems.BookingBody{ID: conference.ID, Type: conference.Type, Party: dems.Party{Seats: 1, Ticket: 2}}, swapped.New)
 	check(t, err, dems.Swapped, swapped.Outcome)
 	cancelled, err := s.CancelEvent(ctx, customer, dems.EventKey{ID: conference.ID})
 	check(t, err, dems.Cancelled, cancelled.Outcome)
@@ -57,10 +70,13 @@ func TestEveryOperation(t *testing.T) {
 	booked, err = s.BookEvent(ctx, customer, seminar)
 	check(t, err, dems.Booked, booked.Outcome)
 	removed, err := s.RemoveEvent(ctx, seminar, dems.Rebook)
-	check(t, err, []dems.AffectedBody{{Customer: customer, Outcome: dems.Rebooked, ID: later.ID}}, removed.Affected)
+	moved.Ticket, moved.Tickets = 3, &[]uint64{3}
+	check(t, err, []dems.AffectedBody{moved}, removed.Affected)
 	check(t, err, view(seminar, 1), removed.Event)
 	removed, err = s.RemoveEvent(ctx, later, dems.CancelBookings)
-	check(t, err, []dems.AffectedBody{{Customer: customer, Outcome: dems.Cancelled}}, removed.Affected)
+	check(t, err, []dems.AffectedBody{{
+		Customer: customer, Outcome: dems.Cancelled, Party: oneSeat, Tickets: &[]uint64{3}, Cause: dems.NoTarget, Used: new(uint32),
+	}}, removed.Affected)
 
 	want := []string{
 		"PUT /v1/events/seminar/TORM100519", "PUT /v1/events/seminar/TORA100519", "PUT /v1/events/conference/TORE100519",

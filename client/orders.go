@@ -42,8 +42,7 @@ func (c *Client) PutOrderFrom(
 }
 
 // PutOrderOverLimit is like PutOrder, but exempts the items in the manager's own city from seatsPerCustomer. The order
-// can later be confirmed or reduced as usual, but needs the exemption again to grow. It requires the manager role and
-// feature level 8.
+// can later be confirmed or reduced as usual, but needs the exemption again to grow. It requires the manager role.
 func (c *Client) PutOrderOverLimit(
 	ctx context.Context, customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32,
 ) (*Result, error) {

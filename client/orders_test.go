@@ -87,7 +87,7 @@ func TestMalformedOrdersAreExplained(t *testing.T) {
 // TestFromOrderToDoor also holds that no code is in a user log or in the text of an error.
 func TestFromOrderToDoor(t *testing.T) {
 	folder, must, ctx := t.TempDir(), succeeding(t), t.Context()
-	s, event := startRaised(t, withLog(t, folder))
+	s, event := startWithEvent(t, withLog(t, folder))
 	customer, door, shop := userID(t, "TORC:1"), s.As(userID(t, "TORD:gate")), s.As(userID(t, "TORS:shop"))
 	must(s.PutEvent(ctx, event, 9, dems.NewPatch(dems.Details{SeatsPerCustomer: 9, Categories: "box=1,code=5"}),
 		dems.Precondition{}))

@@ -82,6 +82,5 @@ func (c *Client) Places(ctx context.Context, event dems.EventKey) (*PlacesView, 
 }
 
 func browseSeating[T any, A answer[T]](ctx context.Context, c *Client, path string) (*T, error) {
-	view, err := fetch[T, A](ctx, c, &request{method: http.MethodGet, path: path, user: c.user})
-	return view, explainOlder(err, dems.UpgradeRequired)
+	return fetch[T, A](ctx, c, &request{method: http.MethodGet, path: path, user: c.user})
 }

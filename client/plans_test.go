@@ -11,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/go-json-experiment/json"
-
 	"dems"
 	"dems/client"
 	"dems/frontend/rest"
@@ -186,12 +184,4 @@ func TestLifeOfATicket(t *testing.T) {
 			check(t, nil, false, bytes.Contains(kept, []byte(secret)))
 		}
 	})
-}
-
-func TestAllAreInsideAtAnOlderFrontEnd(t *testing.T) {
-	for text, want := range map[string]uint32{`{"checkedIn":2}`: 2, `{"checkedIn":2,"inside":0}`: 0} {
-		var event dems.EventBody
-		err := json.Unmarshal([]byte(text), &event)
-		check(t, err, want, event.Inside)
-	}
 }

@@ -27,10 +27,9 @@ type QRCodeList struct {
 // changes nothing, and doesn't check that the tickets exist.
 func (c *Client) QRCodes(ctx context.Context, codes ...dems.TicketCode) (*QRCodeList, error) {
 	body := map[string][]dems.TicketCode{"codes": codes}
-	list, err := fetch[QRCodeList](ctx, c, &request{
+	return fetch[QRCodeList](ctx, c, &request{
 		method: http.MethodPost, path: "/v1/qr-codes", body: body, user: c.user, harmless: true,
 	})
-	return list, explainOlder(err, dems.UpgradeRequired)
 }
 
 // Image returns the QR code as a black-and-white image, which you can encode with image/png. Each module is scale
@@ -52,8 +51,7 @@ type QRScan struct {
 // requires the door or manager role, and doesn't check anyone in.
 func (c *Client) ScanQRCode(ctx context.Context, frame []byte) (*QRScan, error) {
 	body := map[string][]byte{"frame": frame}
-	scan, err := fetch[QRScan](ctx, c, &request{
+	return fetch[QRScan](ctx, c, &request{
 		method: http.MethodPost, path: "/v1/qr-scans", body: body, user: c.user, harmless: true,
 	})
-	return scan, explainOlder(err, dems.UpgradeRequired)
 }

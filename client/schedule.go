@@ -22,8 +22,7 @@ type SchedulePage struct {
 }
 
 // BrowseSchedule is like GetBookingSchedule, but returns a page of at most limit events. For the first page, pass "" as
-// after, and for later pages, pass the previous page's Next. A limit of 0 selects the default page size. Front ends
-// older than 0.4.0 reject the request with MalformedRequest.
+// after, and for later pages, pass the previous page's Next. A limit of 0 selects the default page size.
 func (c *Client) BrowseSchedule(
 	ctx context.Context, customer dems.UserID, after string, limit int,
 ) (*SchedulePage, error) {

@@ -51,8 +51,7 @@ type AccountToken struct {
 	Email   string    `json:"email"`
 }
 
-// RequestSignIn has a sign-in code and link sent to email. It needs no token, and requires feature level 10. The user log
-// does not record it.
+// RequestSignIn has a sign-in code and link sent to email. It needs no token. The user log does not record it.
 func (c *Client) RequestSignIn(ctx context.Context, email string) error {
 	_, err := c.RequestSignInWithReceipt(ctx, email)
 	return err
@@ -68,14 +67,12 @@ type SignInReceipt struct {
 // RequestSignInWithReceipt is like RequestSignIn, but also returns the front end's warning, if there is one.
 func (c *Client) RequestSignInWithReceipt(ctx context.Context, email string) (*SignInReceipt, error) {
 	r := &request{method: http.MethodPost, path: "/v1/sign-ins", body: SignIn{Email: email}, user: c.user, harmless: true}
-	receipt, err := fetch[SignInReceipt](ctx, c, r)
-	return receipt, explainOlder(err, dems.UpgradeRequired)
+	return fetch[SignInReceipt](ctx, c, r)
 }
 
 // CreateAccountToken exchanges a code or a link for a token, and creates an account if the address has none. It fails
 // with dems.NameRequired if that needs a name, and with dems.SeveralAccounts if the guest has to choose from
 // Error.Accounts. It needs no token, and is safe to retry. The user log does not record it.
 func (c *Client) CreateAccountToken(ctx context.Context, signIn SignIn) (*AccountToken, error) {
-	token, err := fetch[AccountToken](ctx, c, &request{method: http.MethodPost, path: "/v1/account-tokens", body: signIn, user: c.user})
-	return token, explainOlder(err, dems.UpgradeRequired)
+	return fetch[AccountToken](ctx, c, &request{method: http.MethodPost, path: "/v1/account-tokens", body: signIn, user: c.user})
 }

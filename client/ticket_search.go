@@ -17,13 +17,12 @@ type FoundTickets struct {
 }
 
 // SearchTickets finds valid tickets by a ticket code, a ticket number, an order ID, or words in a contact or a customer
-// ID. A manager searches the events in their own city. A shop searches all cities, but not by name. It requires feature
-// level 8. The query may be a ticket code, so the user log does not record it.
+// ID. A manager searches the events in their own city. A shop searches all cities, but not by name. The query may be
+// a ticket code, so the user log does not record it.
 func (c *Client) SearchTickets(ctx context.Context, query string) (*FoundTickets, error) {
 	r := &request{
 		method: http.MethodPost, path: "/v1/ticket-searches", body: map[string]string{"query": query}, user: c.user,
 		harmless: true,
 	}
-	found, err := record[FoundTickets](ctx, c, r, "searchTickets", NewKey(), nil)
-	return found, explainOlder(err, dems.UpgradeRequired)
+	return record[FoundTickets](ctx, c, r, "searchTickets", NewKey(), nil)
 }

@@ -72,9 +72,9 @@ func TestUserLogRecordsRequestsAndResponses(t *testing.T) {
 		response       string
 	}{
 		{"k1", "addEvent", "sent", false, `"none yet"`},
-		{"k1", "addEvent", "completed", true, `{"event":{"available":3,"booked":0,"capacity":3,"checkedIn":0,"city":"TOR","eventID":"TORM100519","eventType":"seminar","held":0,"inside":0,"waiting":0},"outcome":"created"}`},
+		{"k1", "addEvent", "completed", true, `{"event":{"available":3,"booked":0,"capacity":3,"checkedIn":0,"city":"TOR","eventID":"TORM100519","eventType":"seminar","held":0,"inside":0,"revision":1,"waiting":0},"outcome":"created"}`},
 		{"k2", "bookEvent", "sent", false, `"none yet"`},
-		{"k2", "bookEvent", "completed", true, `{"booking":{"customerID":"MTLC0001","eventID":"TORM100519","eventType":"seminar"},"outcome":"booked"}`},
+		{"k2", "bookEvent", "completed", true, `{"booking":{"customerID":"MTLC0001","eventID":"TORM100519","eventType":"seminar","seats":1,"ticket":1},"outcome":"booked"}`},
 		{"k3", "bookEvent", "sent", false, `"none yet"`},
 		{"k3", "bookEvent", "failed", true, `{"code":"already_booked","detail":"` + dems.AlreadyBooked.Advice() + `"}`},
 	} {

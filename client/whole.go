@@ -51,17 +51,3 @@ func checkJSONEnd(body []byte) error {
 	}
 	return nil
 }
-
-// checkLogEnd returns an error if a page of a city log was cut off within a record, or before its first one. It is for
-// front ends that send no Dems-Length. A cut between records is harmless, because the next page begins there.
-func checkLogEnd(page *response) error {
-	if page.header.Get("Dems-Length") != "" {
-		return nil
-	}
-
-	hasRecords := headerNumber(page.header, "Dems-Log-First") < headerNumber(page.header, "Dems-Log-Total")
-	if hasRecords && !bytes.HasSuffix(page.body, []byte("\n")) {
-		return fmt.Errorf("the page was cut off after %d bytes: %w", len(page.body), io.ErrUnexpectedEOF)
-	}
-	return nil
-}

@@ -22,13 +22,11 @@ func TestCutAnswersAreNotTakenForWhole(t *testing.T) {
 	for _, test := range []struct {
 		name    string
 		read    caller
-		drop    []string
 		isFinal bool // the client cannot ask again
 	}{
 		{name: "changes", read: readChangeIDs},
 		{name: "export", read: readExport, isFinal: true},
 		{name: "log", read: readCityLog},
-		{name: "log of 0.2.0", read: readCityLog, drop: []string{"Dems-Length"}},
 		{name: "batch", read: readBatch},
 		{name: "backup", read: readBackup},
 		{name: "lists", read: readLists},
@@ -38,17 +36,17 @@ func TestCutAnswersAreNotTakenForWhole(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				for _, dies := range []bool{false, true} {
-					expectWhole(t, test.read, test.drop, dies, dies || test.isFinal)
+					expectWhole(t, test.read, dies, dies || test.isFinal)
 				}
 			})
 		})
 	}
 }
 
-func expectWhole(t *testing.T, read caller, drop []string, dies, mayFail bool) {
+func expectWhole(t *testing.T, read caller, dies, mayFail bool) {
 	var want string
 	for proxy := range cutproxy.Every(t) {
-		proxy.FrontEnd, proxy.Dies, proxy.Drop = cutproxy.NewFrontEnd(t), dies, drop
+		proxy.FrontEnd, proxy.Dies = cutproxy.NewFrontEnd(t), dies
 		config := client.Config{Endpoints: []string{"http://127.0.0.1"}, User: userID(t, "TORM0001"), RoundTripper: proxy}
 
 		got, err := read(t, newClient(t, config))

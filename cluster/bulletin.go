@@ -30,3 +30,6 @@ type FrontEndView struct {
 	ID       string   `json:"id"`
 	Problems Problems `json:"problems"`
 }
+
+// MaxBulletinProblems is how many problems the encoding of a bulletin holds.
+const MaxBulletinProblems = 8

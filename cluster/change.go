@@ -87,11 +87,10 @@ func Refusef(code dems.Code, format string, arguments ...any) Changed {
 	return Changed{Code: code, Detail: fmt.Sprintf(format, arguments...)}
 }
 
-// Changer is implemented by a Replica that accepts a Change.
+// Changer is the part of a Replica that accepts a Change.
 type Changer interface {
 	// Change validates change and adds it to the Raft log. If it adds or removes a node, Change returns without waiting
-	// for that node to join or leave. Only the leader can carry it out. A node whose version lacks this method returns
-	// BadRequest.
+	// for that node to join or leave. Only the leader can carry it out.
 	Change(ctx context.Context, change Change) (Changed, error)
 }
 

@@ -24,9 +24,6 @@ var ErrMalformed = errors.New("malformed")
 // for an error only once, at the end.
 type Codec struct {
 	Sender NodeID // the node that sent the data being decoded, according to its certificate; see From
-	// Extended is set if both ends of the connection support feature level 2. Replies then include the fields that were
-	// added in that level.
-	Extended bool
 	// Protocol is the highest feature level that both ends of the connection support. Replies include the fields that
 	// were added up to that level.
 	Protocol Level

@@ -25,7 +25,7 @@ func ContactFields(c *Codec, contact *Contact) {
 	c.Flag(&contact.Undeliverable)
 	c.Time(&contact.UpdatedAt)
 	c.Uints(&contact.Revision, &contact.AddressIndex, &contact.AddressSince.Index)
-	Integer(c, &contact.AddressSince.Place, 1<<31-1)
+	Integer(c, &contact.AddressSince.Offset, 1<<31-1)
 }
 
 func contactTextFields(c *Codec, name, email, address *string) {

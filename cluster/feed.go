@@ -18,8 +18,7 @@ const (
 	ExportPartBytes = 256 << 10
 )
 
-// FeedSource is implemented by a Replica that supplies front ends with the data for the change feed and for exports. It
-// requires feature level 2.
+// FeedSource is the part of a Replica that supplies front ends with the data for the change feed and for exports.
 type FeedSource interface {
 	// HistorySince returns the history after request.Known.
 	HistorySince(ctx context.Context, request HistoryRequest) (HistoryReply, error)
@@ -195,7 +194,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 	case op == dems.AddType: // the request may use the plural of the type's name, and omit the label
 		change.Event, change.Label = dems.EventKey{Type: result.Type, TypeName: result.TypeName}, result.Label
 	case f.Captioned:
-		change.Title, change.Date = result.Event.Body().Title, result.Event.Place().Date
+		change.Title, change.Date = result.Event.Body().Title, result.Event.Start().Date
 		change.RemovedDetails = result.Event.Details
 	case result.Outcome == dems.Created || result.Outcome == dems.Updated:
 		change.Capacity, change.Revision = result.Event.Capacity, result.Event.Revision

@@ -153,7 +153,7 @@ func SegmentFields(c *Codec, s *Segment) {
 // entry.
 func PositionFields(c *Codec, p *dems.Position) {
 	c.Uint(&p.Index)
-	Integer(c, &p.Place, math.MaxInt32)
+	Integer(c, &p.Offset, math.MaxInt32)
 }
 
 func cityRecordsFields(c *Codec, r *CityRecords) {

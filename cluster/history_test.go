@@ -21,7 +21,7 @@ func drawFact(t *rapid.T) cluster.Fact {
 	index, place := rapid.Uint64().Draw(t, "index"), rapid.Uint32Range(0, 5000).Draw(t, "place")
 	mutations := rapid.Custom(draw.Command).Filter(func(c dems.Command) bool { return c.Op.Mutates() })
 	f := cluster.Fact{
-		ID:      dems.Position{Index: index, Place: place},
+		ID:      dems.Position{Index: index, Offset: place},
 		Command: mutations.Draw(t, "command"),
 		Result:  draw.Result(t),
 		Effects: draw.List(t, "effects", draw.SeatEffect),
@@ -80,7 +80,7 @@ func exampleFacts(t testing.TB) []cluster.Fact {
 		{Timed: dems.CloseSales, Command: dems.Command{Time: at, Event: event}, Effects: []dems.SeatEffect{effect}},
 	}
 	for i := range facts {
-		facts[i].ID, facts[i].Result.Sequence = dems.Position{Index: 812, Place: uint32(i)}, 812
+		facts[i].ID, facts[i].Result.Sequence = dems.Position{Index: 812, Offset: uint32(i)}, 812
 	}
 	return facts
 }
@@ -175,7 +175,7 @@ func TestHistoryFindsSegments(t *testing.T) {
 	h := cluster.History{Version: 40, Raised: 3, Open: cluster.Segment{Number: 7}, Tail: []byte{1}}
 	h.Level1 = []cluster.Level1Log{{City: dems.City{'T', 'O', 'R'}, Records: 2, Gone: true}}
 	for number := uint64(4); number < 7; number++ {
-		h.Sealed = append(h.Sealed, cluster.Segment{Number: number, Last: dems.Position{Index: 5 * number, Place: 1}})
+		h.Sealed = append(h.Sealed, cluster.Segment{Number: number, Last: dems.Position{Index: 5 * number, Offset: 1}})
 	}
 
 	decoded, err := cluster.Decode(cluster.Append(nil, &h, cluster.HistoryFields), "history", cluster.HistoryFields)
@@ -188,7 +188,7 @@ func TestHistoryFindsSegments(t *testing.T) {
 			t.Errorf("segment %d: %+v, %t", number, s, kept)
 		}
 	}
-	for after, want := range map[dems.Position]int{{}: 3, {Index: 20}: 3, {Index: 20, Place: 1}: 2, {Index: 31}: 0} {
+	for after, want := range map[dems.Position]int{{}: 3, {Index: 20}: 3, {Index: 20, Offset: 1}: 2, {Index: 31}: 0} {
 		if got := len(h.After(after)); got != want {
 			t.Errorf("%d segments after %s, want %d", got, after, want)
 		}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"slices"
 	"sort"
 
@@ -78,4 +79,10 @@ func periodFields(c *Codec, period *ZonePeriod) {
 	if c.reading {
 		period.Offset = aboveLeast + MinOffset
 	}
+}
+
+// Atlas is the part of a Replica that tells the leader what its tz database says.
+type Atlas interface {
+	// Offsets returns those of each zone, in the same order. A zone that the database lacks has no periods.
+	Offsets(ctx context.Context, zones []string) ([]ZoneOffsets, error)
 }

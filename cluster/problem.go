@@ -196,8 +196,8 @@ type Health struct {
 	Silent   []NodeID  // the peers that have not responded to this node for several seconds
 }
 
-// HealthReporter is implemented by a Replica that reports its health.
+// HealthReporter is the part of a Replica that reports its health.
 type HealthReporter interface {
-	// Health returns the node's report. A node whose version lacks this method returns BadRequest.
+	// Health returns the node's report.
 	Health(ctx context.Context) (Health, error)
 }

@@ -1,6 +1,9 @@
 package cluster
 
-import "math"
+import (
+	"context"
+	"math"
+)
 
 // MaxRefusals is the maximum number of refusals in the replicated state and in a Testimony. Both keep the newest.
 const MaxRefusals = 1024
@@ -34,4 +37,9 @@ type Testimony struct {
 	Failing Refusal
 	// Notes are the refusals that the node has stored on disk, in log order.
 	Notes []Refusal
+}
+
+// Testifier is the part of a Replica that tells its peers about commands that fail.
+type Testifier interface {
+	Testify(ctx context.Context) (Testimony, error)
 }

@@ -206,11 +206,8 @@ type Answer struct {
 // Decline is a reason for which a node gives no answer to a query.
 type Decline uint8
 
-// The reasons.
-const (
-	DeclinedLong Decline = 1 // the query has Brief set, and answering it would take long
-	DeclinedNew  Decline = 2 // the node's version is too old to support the query
-)
+// DeclinedLong means that the query has Brief set, and that answering it would take long.
+const DeclinedLong Decline = 1
 
 // QueryReply holds an answer for each query of a batch, in order.
 type QueryReply struct {
@@ -260,20 +257,13 @@ type NodeStatus struct {
 	Short          string         // the resource that is running out: "disk", "memory", LogDisk or ""
 	Revocations    uint64         // log index of the newest revocation, 0 if there is none
 
-	// The following fields are zero if the node's version supports only feature level 1.
-
 	MaxLevel Level    // the highest feature level that the node supports
 	Topology Topology // the newest that the node has stored; after a restart, it may be ahead of Applied
-	Outdated []string // the connected front ends that support only level 1
 	Founders []NodeID // while the node is Fresh, the initial nodes that it is configured with, sorted
 	Gaps     []string // the parts of the history that the node lacks: city log files, and SegmentGaps
 
-	// The following field is zero unless the node's version supports level 3.
-
 	// Older lists the connected front ends whose highest level is lower than the node's, sorted by name.
 	Older []FrontEndLevel
-
-	// The following field is zero unless the node's version supports level 4.
 
 	// Rechecking is set while a node is leaving the cluster, until this node has reread and verified all of its own
 	// history segments. Until then, Gaps may be incomplete.
@@ -363,6 +353,9 @@ var (
 	ErrNoLeader = errors.New("no leader is known")
 )
 
+// ErrTooOld is in the error of a call to a node whose version has no protocol in common with the caller's.
+var ErrTooOld = errors.New("the server there runs a version that is too old")
+
 // NewReplicaError returns an error with a cause.
 func NewReplicaError(kind ReplicaErrorKind, err error) *ReplicaError {
 	return &ReplicaError{Kind: kind, Err: err}
@@ -389,6 +382,15 @@ func (e *ReplicaError) Error() string {
 
 func (e *ReplicaError) Unwrap() error { return e.Err }
 
+// CertificateRejection is the error of a call to a node that does not accept the caller's certificate.
+type CertificateRejection struct {
+	Reason string // as the node has given it
+	Err    error
+}
+
+func (e *CertificateRejection) Error() string { return e.Err.Error() }
+func (e *CertificateRejection) Unwrap() error { return e.Err }
+
 // Replica is the interface of a node, as other servers see it. The node implements it, and so does transport.Replica,
 // which forwards each call over the network.
 //
@@ -398,6 +400,17 @@ func (e *ReplicaError) Unwrap() error { return e.Err }
 //
 // Errors are of type *ReplicaError. Any other error means that the outcome is unknown.
 type Replica interface {
+	Atlas
+	Auditor
+	Changer
+	FeedSource
+	HealthReporter
+	LeaderJudge
+	ReadChecker
+	SegmentServer
+	StateSaver
+	Testifier
+
 	// Propose adds an encoded entry to the Raft log, and returns the results once this node has applied it. The
 	// implementation may retain entry. Leader only.
 	Propose(ctx context.Context, entry []byte) (BatchReply, error)
@@ -409,6 +422,10 @@ type Replica interface {
 	Votes(ctx context.Context, session uint64, send func([]Vote) error) error
 	// Results returns this node's results of a batch, or NotReady if it has not applied it.
 	Results(ctx context.Context, session, batch uint64) (BatchReply, error)
+	// AwaitResults is like Results, but waits until the node has applied the batch. Only recent batches are found.
+	AwaitResults(ctx context.Context, session, batch uint64) (BatchReply, error)
+	// Post keeps own, the bulletin of the front end that calls, and returns the latest of each other one.
+	Post(ctx context.Context, own Bulletin) ([]Bulletin, error)
 	// Status returns the node's report about itself.
 	Status(ctx context.Context) (NodeStatus, error)
 	// ReadIndex returns a commit index that covers everything acknowledged before the call. Leader

@@ -11,7 +11,7 @@ const (
 	MaxPackedBytes = 32 << 20
 )
 
-// SegmentServer is implemented by a Replica that serves the sealed segments of the history.
+// SegmentServer is the part of a Replica that serves the sealed segments of the history.
 type SegmentServer interface {
 	// Segment returns the sealed segment with the given number, compressed. The caller must verify it against a digest
 	// that it trusts. The error is BadRequest if the node has no intact copy. It is NotReady if the node's state does

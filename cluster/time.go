@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // Time is a pair of bounds on the current time, which the leader derives from the clocks of the voters. As long as a
@@ -64,6 +65,10 @@ func timeFields(c *Codec, t *Time) {
 // LevelOfCommand returns the feature level that a cluster needs for command.
 func LevelOfCommand(command *dems.Command) Level { return Level(command.Level()) }
 
+// MayInvolveTime reports whether a batch that needs level may create something that depends on the time, such as a
+// hold. Plain bookings and cancellations, which need only the first level, never do.
+func MayInvolveTime(level Level) bool { return feature.Has(level, feature.BoxOffice) }
+
 // Level returns the feature level that a cluster needs for the number of commands in b, and for each of them.
 func (b *Batch) Level() Level {
 	level := Level1
@@ -76,3 +81,6 @@ func (b *Batch) Level() Level {
 	}
 	return level
 }
+
+// MaxAhead is how far an entry may be ahead of the nodes' clocks. The leader rejects one that is further ahead.
+const MaxAhead = 5 * time.Minute

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // Level is a feature level. Each level defines the exact behaviour of the state machine, so that nodes of different
@@ -26,9 +27,18 @@ const (
 
 	Level10 Level = 10 // the results of reads stay out of the state
 
+	// Floor is the lowest level at which a cluster serves clients. The leader raises a cluster that is below it.
+	Floor Level = feature.Floor
 	// MaxLevel is the highest level that this binary supports.
 	MaxLevel = Level10
 )
+
+// UpgradeStep is the advice for servers whose versions cannot run together, because the cluster is below Floor.
+const UpgradeStep = "stop all servers, install this version on each, and then start them again"
+
+// TooOldAdvice is the advice about one server whose version does not support Floor. Whoever meets that server may not
+// know the cluster's level, and a cluster that has been raised needs no pause.
+const TooOldAdvice = "install this version on that server; only if the cluster has not reached that level, " + UpgradeStep
 
 // ID is a random value that identifies a cluster. It distinguishes clusters whose nodes have the same names and
 // certificates, such as a cluster and its restored copy. The ID is zero on a server that has not learned its cluster's

@@ -21,7 +21,7 @@ type Trimmed struct {
 // TrimmedFields encodes or decodes a Trimmed.
 func TrimmedFields(c *Codec, t *Trimmed) {
 	c.Uints(&t.Index, &t.Segments, &t.Records, &t.Level1Records, &t.After.Index)
-	Integer(c, &t.After.Place, math.MaxInt32)
+	Integer(c, &t.After.Offset, math.MaxInt32)
 	optionalTimeFields(c, &t.Oldest)
 }
 

@@ -12,7 +12,7 @@ import (
 	"dems/cluster"
 )
 
-// SharedBug is a scenario that needs level 5, so it is not part of All.
+// SharedBug is a scenario that is not part of All.
 const SharedBug = "shared-bug"
 
 // hangTimeout is enough for nodes with a million tickets to notice a hang, and to start again.

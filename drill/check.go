@@ -11,7 +11,6 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/drill/target"
-	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -33,13 +32,6 @@ func (d *drill) check(ctx context.Context) error {
 	if err := d.checkWhole(ctx); err != nil {
 		return err
 	}
-	if d.Scenario == SharedBug && !feature.Has(d.level(), feature.FailedCommands) {
-		return fmt.Errorf("%s would stop a cluster at feature level %d; raise the level with demsctl cluster upgrade", SharedBug, d.level())
-	}
-	if d.Hang && !feature.Has(d.level(), feature.ContainedBugs) {
-		return fmt.Errorf("a cluster at feature level %d cannot reject an order that hangs; raise the level with "+
-			"demsctl cluster upgrade", d.level())
-	}
 	if slices.ContainsFunc(d.scenarios, func(s scenario) bool { return s.faults }) {
 		if err := d.checkFaults(ctx); err != nil {
 			return err
@@ -55,17 +47,11 @@ func (d *drill) checkSize() error {
 	return nil
 }
 
-// level returns the level that the cluster was last seen at.
-func (d *drill) level() (level cluster.Level) {
-	d.watch.read(func(o *observation) { level = o.view.Level })
-	return level
-}
-
-// followMembers restricts d.Target to the cluster's current members. From level 2 on, nodes can be added and removed.
+// followMembers restricts d.Target to the cluster's current members, because nodes can be added and removed.
 func (d *drill) followMembers() error {
 	var status cluster.Status
 	d.watch.read(func(o *observation) { status = o.view.Status })
-	if !feature.Has(status.Level, feature.Topology) {
+	if status.Level == 0 { // no majority has reported the members
 		return nil
 	}
 

@@ -40,16 +40,14 @@ type Config struct {
 	Doing   func(string)  // called with what the drill does next; may be nil
 	Round   func(report.Round)
 	RootCAs *x509.CertPool // the CAs of the front ends' certificates; nil: those of the system
-	// Customers and Seats are the size of OnSale. Default DefaultCustomers and DefaultSeats; from
-	// level 3 on 200,000 customers, and four customers for each seat.
+	// Customers and Seats are the size of OnSale. Default 200,000 customers, and four customers for each seat.
 	Customers, Seats int
 	// ChangeLimit lets the drill change the cluster's monthly limit before each round. It puts the limit back at
-	// the end. That needs level 3.
+	// the end.
 	ChangeLimit bool
-	// Places makes OnSale sell numbered seats. That needs level 4.
+	// Places makes OnSale sell numbered seats.
 	Places bool
-	// Hang makes the order of SharedBug hang. All requests wait meanwhile, so Timeout is at least five minutes. That
-	// needs level 6.
+	// Hang makes the order of SharedBug hang. All requests wait meanwhile, so Timeout is at least five minutes.
 	Hang bool
 }
 
@@ -82,11 +80,9 @@ func (c Config) Validate() error {
 	check(c.Timeout >= 0, "timeout: above zero")
 	check(!c.ChangeLimit || c.Scenario != OnSale, "%s does not change the monthly limit", OnSale)
 	check(!c.Hang || c.Scenario == SharedBug, "hang: only for %s", SharedBug)
-	check(!c.Places || c.Scenario == OnSale, "places: only for %s; the other scenarios use them at level 4 anyway", OnSale)
+	check(!c.Places || c.Scenario == OnSale, "places: only for %s; the other scenarios use them anyway", OnSale)
 
-	// The cluster's level decides the kind of sale, and is not known yet. A sale of orders has the wider limits, so
-	// check those here. prepareSale checks again.
-	_, _, err := c.saleSize(true)
+	_, _, err := c.saleSize()
 	check(err == nil, "%v", err)
 	return errors.Join(wrong...)
 }

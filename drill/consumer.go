@@ -11,7 +11,6 @@ import (
 	"dems/client"
 	"dems/drill/history"
 	"dems/drill/report"
-	"dems/internal/feature"
 	"dems/internal/oracle/ledger"
 	"dems/internal/wait"
 )
@@ -218,9 +217,9 @@ func connectEach(config client.Config) (_ []*client.Client, closeAll func(), err
 	return clients, closeAll, nil
 }
 
-// follow starts the consumer if the cluster has a change feed. stop cancels the consumer and waits for it.
+// follow starts the consumer. stop cancels the consumer and waits for it.
 func (d *drill) follow(ctx context.Context) (stop func(), err error) {
-	if !feature.Has(d.level(), feature.History) || len(d.feeds) == 0 {
+	if len(d.feeds) == 0 {
 		return func() {}, nil
 	}
 

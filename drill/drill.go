@@ -22,7 +22,6 @@ import (
 	"dems/drill/history"
 	"dems/drill/report"
 	"dems/drill/traffic"
-	"dems/internal/feature"
 )
 
 const (
@@ -55,12 +54,12 @@ type drill struct {
 	feeds     []feed           // frontEnds, as the consumer uses them
 
 	settingsAPI  settingsAPI
-	settings     *dems.Settings // as the drill found them; nil below level 3
-	limitChanges uint64         // so far
+	settings     dems.Settings // as the drill found them
+	limitChanges uint64        // so far
 
 	load     load
-	sale     sale                         // the load, if it is a sale
-	consumer *consumer                    // nil at level 1
+	sale     *traffic.Sale                // the load, if it is a sale
+	consumer *consumer                    // nil without feeds
 	unfollow func()                       // stops the consumer
 	removals map[cluster.NodeID]int       // within the last hour
 	byHand   map[cluster.Incarnation]bool // replaced by hand, after a quarantine
@@ -117,8 +116,6 @@ func newDrill(config Config, front *client.Client) *drill {
 	d.prepare = func(ctx context.Context) (load, error) {
 		clients := traffic.Config{
 			API: front, Recorder: d.recorder, Clients: config.Clients, Rate: config.Rate, Seed: config.Seed,
-			BoxOffice: feature.Has(d.level(), feature.BoxOffice), Settings: d.settings,
-			Places: feature.Has(d.level(), feature.Seating), Reseating: feature.Has(d.level(), feature.Ushering),
 		}
 		if config.Scenario == OnSale {
 			return d.prepareSale(ctx, clients)

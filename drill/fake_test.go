@@ -55,7 +55,6 @@ type fakeCluster struct {
 	mu        sync.Mutex
 	nodes     []*fakeNode
 	leader    cluster.NodeID
-	level     cluster.Level
 	term      uint64
 	index     uint64
 	incidents []cluster.Incident
@@ -95,6 +94,7 @@ func (w *fakeCluster) drill(config Config) *drill {
 	}
 	d := newDrill(config.withDefaults(), nil)
 	w.recorder = d.recorder
+	d.settingsAPI = new(fakeSettings)
 	d.api, d.watch = w, newWatch(w, d.recorder.Elapsed)
 	d.prepare = func(context.Context) (load, error) { return w, w.act("prepare") }
 	d.judge = func(context.Context, []history.Operation) Judgement {
@@ -192,7 +192,7 @@ func (w *fakeCluster) ClusterStatus(ctx context.Context) (*client.ClusterView, e
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	view := &client.ClusterView{Status: cluster.Status{Leader: w.leader, Term: w.term, Level: w.level}}
+	view := &client.ClusterView{Status: cluster.Status{Leader: w.leader, Term: w.term, Level: cluster.MaxLevel}}
 	for _, a := range w.nodes {
 		node := cluster.NodeView{
 			ID: a.id, Incarnation: a.incarnation, State: "healthy", Suffrage: cluster.Voter, Applied: w.index,

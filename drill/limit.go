@@ -2,13 +2,11 @@ package drill
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"dems"
 	"dems/client"
 	"dems/drill/history"
-	"dems/internal/feature"
 )
 
 // monthlyLimits are the limits that a drill with Config.ChangeLimit sets in turn. Nil means no limit.
@@ -20,22 +18,14 @@ type settingsAPI interface {
 	PutSettings(ctx context.Context, settings dems.Settings) (*client.SettingsView, error)
 }
 
-// readSettings learns the settings of a cluster that has any. The history begins with them, because its responses
-// depend on them.
+// readSettings learns the cluster's settings. The history begins with them, because its responses depend on them.
 func (d *drill) readSettings(ctx context.Context) error {
-	if !feature.Has(d.level(), feature.Catalogue) {
-		if d.ChangeLimit {
-			return errors.New("changing the monthly limit needs level 3: " + dems.UpgradeRequired.Advice())
-		}
-		return nil
-	}
-
 	view, err := d.settingsAPI.Settings(ctx)
 	if err != nil {
 		return fmt.Errorf("the settings cannot be read: %w", err)
 	}
 
-	d.settings = &view.Settings
+	d.settings = view.Settings
 	d.recorder.BeginSettings(view.Settings).Settle(history.Answered, dems.Result{}, nil)
 	return nil
 }
@@ -43,7 +33,7 @@ func (d *drill) readSettings(ctx context.Context) error {
 // changeLimit sets the next monthly limit. Every node must be healthy: a change has no idempotency key, so an attempt
 // that hangs could take effect after a later change.
 func (d *drill) changeLimit(ctx context.Context) {
-	settings := *d.settings
+	settings := d.settings
 	settings.MonthlyLimit = monthlyLimits[(d.Seed+d.limitChanges)%uint64(len(monthlyLimits))]
 	d.limitChanges++
 
@@ -61,17 +51,14 @@ func (d *drill) restoreLimit(ctx context.Context) {
 		return
 	}
 
-	if _, err := d.settingsAPI.PutSettings(ctx, *d.settings); err != nil {
+	if _, err := d.settingsAPI.PutSettings(ctx, d.settings); err != nil {
 		d.found[notDone].Break("the settings could not be reset to %s: %v", history.JSON(d.settings), err)
 	}
 }
 
 // possibleLimits returns every monthly limit that is in force at some time of the drill.
 func (d *drill) possibleLimits() []*int {
-	switch {
-	case d.settings == nil:
-		return []*int{dems.DefaultSettings().MonthlyLimit}
-	case d.ChangeLimit:
+	if d.ChangeLimit {
 		return append([]*int{d.settings.MonthlyLimit}, monthlyLimits...)
 	}
 	return []*int{d.settings.MonthlyLimit}

@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"testing"
-	"testing/synctest"
 
 	"dems"
 	"dems/client"
-	"dems/cluster"
 	"dems/drill/history"
 )
 
@@ -45,21 +42,19 @@ func recordedLimits(recorder *history.Recorder) (limits []string) {
 
 func TestLimitChangesOnlyOnRequest(t *testing.T) {
 	for name, test := range map[string]struct {
-		level         cluster.Level
 		changes       bool
 		set, recorded []string
 	}{
-		"level 2":     {level: cluster.Level2},
-		"not allowed": {level: cluster.MaxLevel, recorded: []string{"7"}},
+		"not allowed": {recorded: []string{"7"}},
 		"allowed": {
-			level: cluster.MaxLevel, changes: true,
-			set: []string{"2", "0", "3", "1", "null", "7"}, recorded: []string{"7", "2", "0", "3", "1", "null"},
+			changes: true,
+			set:     []string{"2", "0", "3", "1", "null", "7"}, recorded: []string{"7", "2", "0", "3", "1", "null"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			settings := new(fakeSettings)
 			config := Config{Scenario: "leader-kill", Rounds: 5, ChangeLimit: test.changes}
-			r, w := play(t, 3, config, func(w *fakeCluster, d *drill) { w.level, d.settingsAPI = test.level, settings })
+			r, w := play(t, 3, config, func(_ *fakeCluster, d *drill) { d.settingsAPI = settings })
 
 			expectPassed(t, r, 5)
 			recorded := recordedLimits(w.recorder)
@@ -73,7 +68,6 @@ func TestLimitChangesOnlyOnRequest(t *testing.T) {
 func TestElectionWhileTheLimitChanges(t *testing.T) {
 	config := Config{Scenario: "leader-kill", Rounds: 1, ChangeLimit: true}
 	r, _ := play(t, 3, config, func(w *fakeCluster, d *drill) {
-		w.level = cluster.MaxLevel
 		d.settingsAPI = &fakeSettings{during: func() {
 			w.mu.Lock()
 			defer w.mu.Unlock()
@@ -90,20 +84,7 @@ func TestElectionWhileTheLimitChanges(t *testing.T) {
 func TestLimitThatIsNotPutBack(t *testing.T) {
 	settings := &fakeSettings{failure: errors.New("no answer")}
 	config := Config{Scenario: "leader-kill", Rounds: 1, ChangeLimit: true}
-	r, _ := play(t, 3, config, func(w *fakeCluster, d *drill) { w.level, d.settingsAPI = cluster.MaxLevel, settings })
+	r, _ := play(t, 3, config, func(_ *fakeCluster, d *drill) { d.settingsAPI = settings })
 
 	expectBroken(t, r, `reset to {"monthlyLimit":7}`, notDone, unanswered)
-}
-
-func TestLimitNeedsLevel3(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newFakeCluster(t, 3)
-		defer w.stop()
-		w.level = cluster.Level2
-
-		r, err := w.drill(Config{Scenario: "leader-kill", ChangeLimit: true}).run(t.Context())
-		if r != nil || err == nil || !strings.Contains(err.Error(), "needs level 3") {
-			t.Errorf("%v, %v", r, err)
-		}
-	})
 }

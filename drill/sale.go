@@ -7,11 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"dems"
 	"dems/drill/history"
 	"dems/drill/report"
 	"dems/drill/traffic"
-	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -24,18 +22,12 @@ const aboutSale = "simulates many customers competing for a limited number of se
 	"is oversold and that every order is complete. Two door scanners, connected to the first two endpoints, then scan " +
 	"every ticket. Each ticket must be admitted exactly once."
 
-// The size of a sale at level 2, unless the configuration has another.
+// The size of a sale.
 const (
-	DefaultCustomers = 20_000
-	DefaultSeats     = 1_000
-)
-
-// The size of a sale of orders.
-const (
-	orderCustomers     = 200_000 // by default
-	customersForSeat   = 4       // unless the configuration has both numbers
-	mostOrderCustomers = 400_000 // with mostOrderSeats, they fit into a history
-	mostOrderSeats     = 100_000
+	defaultCustomers = 200_000
+	customersForSeat = 4       // unless the configuration has both numbers
+	mostCustomers    = 400_000 // with mostSeats, they fit into a history
+	mostSeats        = 100_000
 )
 
 // saleClients is how many clients a sale has, unless the configuration says otherwise. It is high to simulate a crowd.
@@ -44,23 +36,10 @@ const saleClients = 256
 // saleScenarios returns the failures that are injected during a sale.
 func saleScenarios() []scenario { return slices.Concat(chosen("leader-kill"), chosen("wrong-results")) }
 
-// sale is a load that runs until its seats are sold out. The drill's consumer passes every change to Follow.
-type sale interface {
-	load
-	Follow(change *dems.Change)
-	Figures() report.Sale
-	IsOver() bool
-}
-
-// saleSize returns the size of a sale of orders, or of one of single seats.
-func (c Config) saleSize(ofOrders bool) (customers, seats int, err error) {
-	customers, seats = cmp.Or(c.Customers, DefaultCustomers), cmp.Or(c.Seats, DefaultSeats)
-	mostCustomers, mostSeats := dems.MaxWaiting, dems.MaxWaiting/2
-	if ofOrders {
-		customers = cmp.Or(c.Customers, c.Seats*customersForSeat, orderCustomers)
-		seats = cmp.Or(c.Seats, max(1, customers/customersForSeat))
-		mostCustomers, mostSeats = mostOrderCustomers, mostOrderSeats
-	}
+// saleSize returns the size of the sale.
+func (c Config) saleSize() (customers, seats int, err error) {
+	customers = cmp.Or(c.Customers, c.Seats*customersForSeat, defaultCustomers)
+	seats = cmp.Or(c.Seats, max(1, customers/customersForSeat))
 
 	if seats < 1 || seats > mostSeats || customers/2 < seats || customers > mostCustomers {
 		err = fmt.Errorf("%d customers for %d seats: a sale needs 1 to %d seats, two customers for each, and at most "+
@@ -69,28 +48,15 @@ func (c Config) saleSize(ofOrders bool) (customers, seats int, err error) {
 	return customers, seats, err
 }
 
-// prepareSale prepares the sale that the cluster's level allows.
+// prepareSale prepares the load of OnSale.
 func (d *drill) prepareSale(ctx context.Context, config traffic.Config) (load, error) {
-	if !feature.Has(d.level(), feature.BoxOffice) {
-		return nil, fmt.Errorf("%s needs level 2: %s", OnSale, dems.UpgradeRequired.Advice())
-	}
-
-	if d.Places && !feature.Has(d.level(), feature.Seating) {
-		return nil, fmt.Errorf("a sale of numbered seats needs level 4: %s", dems.UpgradeRequired.Advice())
-	}
-	config.Places = d.Places
-
-	ofOrders := feature.Has(d.level(), feature.Orders)
-	customers, seats, err := d.saleSize(ofOrders)
+	customers, seats, err := d.saleSize()
 	if err != nil {
-		return nil, fmt.Errorf("drill: at level %d, %w", d.level(), err)
+		return nil, err
 	}
 
-	if ofOrders {
-		d.sale, err = traffic.PrepareOrderSale(ctx, config, customers, seats, d.frontEnds)
-	} else {
-		d.sale, err = traffic.PrepareSale(ctx, config, customers, seats)
-	}
+	config.Places = d.Places
+	d.sale, err = traffic.PrepareSale(ctx, config, customers, seats, d.frontEnds)
 	d.judge = judgeSale
 	return d.sale, err
 }

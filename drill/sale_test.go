@@ -3,31 +3,33 @@ package drill
 import "testing"
 
 func TestSaleSize(t *testing.T) {
-	type size struct{ customers, seats int } // zero: not given, or refused
-	for _, test := range []struct{ given, ofSeats, ofOrders size }{
-		{size{}, size{20_000, 1_000}, size{200_000, 50_000}},
-		{size{600, 30}, size{600, 30}, size{600, 30}},
-		{size{5_000, 0}, size{5_000, 1_000}, size{5_000, 1_250}},
-		{size{0, 30}, size{20_000, 30}, size{120, 30}},
-		{size{2, 0}, size{}, size{2, 1}},
-		{size{400_000, 100_000}, size{}, size{400_000, 100_000}},
-		{size{400_001, 1}, size{}, size{}},
-		{size{400_000, 100_001}, size{}, size{}},
-		{size{59, 30}, size{}, size{}},
-		{size{0, -1}, size{}, size{}},
-		{size{-1, 0}, size{}, size{}},
+	type size struct{ customers, seats int }
+	var rejected size
+	for name, test := range map[string]struct{ given, want size }{
+		"the default":            {want: size{customers: 200_000, seats: 50_000}},
+		"both numbers":           {given: size{customers: 600, seats: 30}, want: size{customers: 600, seats: 30}},
+		"only customers":         {given: size{customers: 5_000}, want: size{customers: 5_000, seats: 1_250}},
+		"only seats":             {given: size{seats: 30}, want: size{customers: 120, seats: 30}},
+		"the smallest":           {given: size{customers: 2}, want: size{customers: 2, seats: 1}},
+		"the largest":            {given: size{customers: 400_000, seats: 100_000}, want: size{customers: 400_000, seats: 100_000}},
+		"too many customers":     {given: size{customers: 400_001, seats: 1}, want: rejected},
+		"too many seats":         {given: size{customers: 400_000, seats: 100_001}, want: rejected},
+		"too little competition": {given: size{customers: 59, seats: 30}, want: rejected},
+		"negative seats":         {given: size{seats: -1}, want: rejected},
+		"negative customers":     {given: size{customers: -1}, want: rejected},
 	} {
 		config := Config{Scenario: OnSale, Customers: test.given.customers, Seats: test.given.seats}
-		for ofOrders, want := range map[bool]size{false: test.ofSeats, true: test.ofOrders} {
-			customers, seats, err := config.saleSize(ofOrders)
-			isRefused := want == size{}
-			if isRefused != (err != nil) || !isRefused && want != (size{customers, seats}) {
-				t.Errorf("%v, of orders %t: %d customers, %d seats, %v", test.given, ofOrders, customers, seats, err)
-			}
+		customers, seats, err := config.saleSize()
+		got := size{customers, seats}
+		if err != nil {
+			got = rejected
+		}
+		if got != test.want {
+			t.Errorf("%s: got %+v and the error %v, want %+v", name, got, err, test.want)
 		}
 
-		if err := config.Validate(); (err != nil) != (test.ofOrders == size{}) {
-			t.Errorf("%v: %v", test.given, err)
+		if err := config.Validate(); (err != nil) != (test.want == rejected) {
+			t.Errorf("%s: Validate returns %v", name, err)
 		}
 	}
 }

@@ -31,7 +31,7 @@ var errHangs = errors.New("no answer comes")
 
 // adminReplica is a fake replica with the answers of adminCalls.
 type adminReplica struct {
-	cluster.Replica
+	NodeClient
 	*adminCalls
 	address string
 }
@@ -76,7 +76,7 @@ func withAdminCalls(t *testing.T, body func(h *harness, c *adminCalls)) {
 	withoutFrontEnd(t, func(h *harness) {
 		c.h = h
 		h.core = h.start("fe1", func(config *Config) {
-			config.Dial = func(address string) cluster.Replica { return &adminReplica{h.fake.dial(address), c, address} }
+			config.Dial = func(address string) NodeClient { return &adminReplica{h.fake.dial(address), c, address} }
 		})
 		h.awaitReady(h.core)
 		body(h, c)

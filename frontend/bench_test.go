@@ -15,10 +15,10 @@ import (
 // instantNode is one of three nodes that reply immediately, with the same result for every command. They decode entries,
 // as real nodes do, but apply nothing. So the benchmarks measure only the front end.
 type instantNode struct {
-	cluster.Replica // for methods that are never called
-	id              cluster.NodeID
-	votes           *instantVotes
-	result          []byte
+	unusedCalls
+	id     cluster.NodeID
+	votes  *instantVotes
+	result []byte
 }
 
 // instantVotes passes the votes on to the front end.
@@ -83,6 +83,7 @@ func (r *instantNode) Results(context.Context, uint64, uint64) (batchReply, erro
 
 func (r *instantNode) Status(context.Context) (cluster.NodeStatus, error) {
 	status := cluster.NodeStatus{ID: r.id, Ready: true, Leader: "n1", Term: 1, Configuration: 1}
+	status.Topology.Level = cluster.Floor
 	for i := range 3 {
 		id := fmt.Sprint("n", i+1)
 		status.Members = append(status.Members, cluster.Member{ID: cluster.NodeID(id), Address: id,
@@ -104,7 +105,7 @@ func startInstant(b *testing.B) *Core {
 	votes := &instantVotes{listeners: map[cluster.NodeID]func([]cluster.Vote) error{}}
 	result := cluster.AppendResults(nil, []dems.Result{{Event: dems.EventView{Key: testEvent(1), Capacity: 5}}})
 	core, err := NewCore(Config{ID: "fe1", Nodes: []string{"n1", "n2", "n3"}, Logger: slog.New(slog.DiscardHandler),
-		Dial: func(address string) cluster.Replica {
+		Dial: func(address string) NodeClient {
 			return &instantNode{id: cluster.NodeID(address), votes: votes, result: result}
 		}})
 	if err != nil {

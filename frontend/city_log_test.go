@@ -9,7 +9,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/feed"
-	"dems/frontend/internal/members"
 )
 
 // cityLog reads the page of Toronto's log that begins at the record first. That has to take no longer than within.
@@ -52,12 +51,34 @@ func (h *harness) wantLogOf(correct *fakeNode) {
 	}
 }
 
-func TestCityLogPage(t *testing.T) {
-	withReadyFrontEnd(t, 3, func(h *harness) {
-		h.wantLogOf(h.node(1))
-		for i := range 10 {
-			h.mustSucceed(addEvent(i, 5), immediately)
+// withLevel1Records runs body with a cluster that has stored count records in Toronto's log at feature level 1, and has
+// then been raised to the floor.
+func withLevel1Records(t *testing.T, count int, body func(h *harness)) {
+	t.Helper()
+	withOldCluster(t, cluster.Level1, count, func(h *harness) {
+		h.fake.change(func() { h.fake.raise(cluster.Floor) })
+		h.core = h.start("fe1")
+		h.awaitReady(h.core)
+		body(h)
+	})
+}
+
+// The records that are rendered from the history follow those of level 1.
+func TestCityLogContinuesAfterTheRaise(t *testing.T) {
+	withLevel1Records(t, 10, func(h *harness) {
+		h.mustSucceed(book(1, 1), immediately)
+		for first, want := range map[uint64]int{0: 10, 10: 1} {
+			page, err := h.cityLog(first, immediately)
+			if err != nil || page.First != first || page.Total != 11 || bytes.Count(page.Records, []byte{'\n'}) != want {
+				t.Errorf("from %d: got %+v, %v", first, page, err)
+			}
 		}
+	})
+}
+
+func TestCityLogPage(t *testing.T) {
+	withLevel1Records(t, 0, func(h *harness) { h.wantLogOf(h.node(1)) })
+	withLevel1Records(t, 10, func(h *harness) {
 		h.wantLogOf(h.node(1))
 		page, err := h.cityLog(7, immediately) // each command has added a record, so 3 of 10 remain
 		if err != nil || page.First != 7 || page.Total != 10 || bytes.Count(page.Records, []byte{'\n'}) != 3 {
@@ -70,16 +91,7 @@ func TestCityLogPage(t *testing.T) {
 }
 
 func TestCityLogInPages(t *testing.T) {
-	withReadyFrontEnd(t, 3, func(h *harness) {
-		for range 4 { // 4 * 500 commands, each with a record, fill more than one page
-			var results []<-chan outcome
-			for i := range 500 {
-				results = append(results, h.doInBackground(addEvent(i%100, 5)))
-			}
-			for _, result := range results {
-				h.awaitSuccess(result, time.Second)
-			}
-		}
+	withLevel1Records(t, 2000, func(h *harness) { // more than one page
 		if page, err := h.cityLog(0, immediately); err != nil || len(page.Records) > feed.CityLogPageBytes ||
 			len(page.Records) < feed.CityLogPageBytes/2 {
 			t.Errorf("a page of %d bytes, %v", len(page.Records), err)
@@ -115,10 +127,7 @@ func TestCityLogWithAFaultyNode(t *testing.T) {
 	} {
 		for number := 1; number <= 3; number++ {
 			t.Run(name, func(t *testing.T) {
-				withReadyFrontEnd(t, 3, func(h *harness) {
-					for i := range 10 {
-						h.mustSucceed(addEvent(i, 5), immediately)
-					}
+				withLevel1Records(t, 10, func(h *harness) {
 					if test.lie != nil {
 						h.fake.setLies(h.node(number), lies{page: func(p *cluster.CityLogPage) {
 							if len(p.Records) > 0 {
@@ -147,10 +156,7 @@ func TestCityLogIsTheCommonBeginning(t *testing.T) {
 		"half a line": {page: func(p *cluster.CityLogPage) { p.Records = p.Records[:len(firstLines(p.Records, 4))+20] }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withReadyFrontEnd(t, 3, func(h *harness) {
-				for i := range 10 {
-					h.mustSucceed(addEvent(i, 5), immediately)
-				}
+			withLevel1Records(t, 10, func(h *harness) {
 				h.fake.setReach(h.node(3), hanging)
 				h.fake.setLies(h.node(2), lie)
 				page, err := h.cityLog(0, feed.PageTimeout)
@@ -168,10 +174,7 @@ func firstLines(records []byte, count int) []byte {
 }
 
 func TestCityLogWithoutAMajority(t *testing.T) {
-	withReadyFrontEnd(t, 3, func(h *harness) {
-		for i := range 10 {
-			h.mustSucceed(addEvent(i, 5), immediately)
-		}
+	withLevel1Records(t, 10, func(h *harness) {
 		// n1 and n2 alter a byte of the first record in different ways, so no two nodes agree.
 		for i, n := range h.fake.nodes[:2] {
 			h.fake.setLies(n, lies{page: func(p *cluster.CityLogPage) { p.Records[3] += byte(i + 1) }})
@@ -181,14 +184,14 @@ func TestCityLogWithoutAMajority(t *testing.T) {
 		}
 		h.fake.setReach(h.node(1), dead)
 		h.fake.setReach(h.node(2), hanging)
-		if _, err := h.cityLog(0, members.NodeTimeout); dems.CodeOf(err) != dems.Unavailable {
+		if _, err := h.cityLog(0, requestDeadline/2); dems.CodeOf(err) != dems.Unavailable {
 			t.Errorf("got %v", err)
 		}
 	})
 	withoutFrontEnd(t, func(h *harness) { // before the voters are known
 		h.eachNode(func(n *fakeNode) { h.fake.setReach(n, dead) })
 		h.core = h.start("fe1")
-		if _, err := h.cityLog(0, immediately); dems.CodeOf(err) != dems.Unavailable {
+		if _, err := h.cityLog(0, requestDeadline); dems.CodeOf(err) != dems.Unavailable {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -22,7 +22,6 @@ import (
 	"dems/frontend/internal/reads"
 	"dems/frontend/internal/work"
 	"dems/frontend/internal/writes"
-	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 )
 
@@ -36,15 +35,15 @@ type Config struct {
 	ID string
 	// Address is the URL at which clients reach the front end. It is published in the registry.
 	Address string
-	// Version is the version of the binary. It is published in the registry.
+	// Version is the version of the binary. It is published in the registry, and compared with those of the nodes.
 	Version string
 	// Nodes are the addresses of the cluster's nodes, as HOST:PORT. Required. List all of them, because the front end
 	// serves no request until a majority has reported the cluster's configuration. It follows later membership changes
 	// automatically.
 	Nodes []string
-	// Dial returns a client for the node at address. It must not block. Required. If the client is an io.Closer, Core
-	// closes it when it is no longer needed.
-	Dial func(address string) cluster.Replica
+	// Dial returns a client for the node at address. It must not block. Required. Core closes the client when it is no
+	// longer needed.
+	Dial func(address string) NodeClient
 	// Revoked receives the revocations, in the form that access.Verifier.SetRevocations takes. NewCore calls it with
 	// nil. Run calls it with the revocations that a majority reports, and again whenever they change. Optional.
 	Revoked func(map[string]time.Time)
@@ -84,30 +83,27 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// Core connects the REST layer to the nodes. It implements Cluster. It only assembles the components of a front end,
-// starts and stops them, and forwards calls to them. No component refers back to Core.
+// Core connects the REST layer to the nodes. It only assembles the components of a front end, starts and stops them,
+// and exposes their methods, which calls.go documents. No component refers back to Core.
 type Core struct {
+	calls
+
 	workers  *work.Group
 	metrics  *metrics.Set
 	members  *members.Tracker
+	level    *members.LevelGate
 	judge    *judge.Judge
 	proposer *writes.Proposer
 	reader   *reads.Reader
 	follower *feed.Follower
-	saver    *backups.Saver
-	raftLog  *backups.LogReader
-	operator *admin.Operator
 	checker  *health.Checker
 
-	guard       *guard
 	sampler     *sampler
 	rollbacks   *rollbackWatch
 	revocations *revocationWatch
 
 	acknowledged *members.Acknowledged
 }
-
-var _ Cluster = (*Core)(nil)
 
 // NewCore returns the core of a front end. It sends no request to the nodes until Run is called.
 func NewCore(config Config) (*Core, error) {
@@ -142,36 +138,40 @@ func assemble(config Config) *Core {
 
 	self := cluster.Registration{ID: config.ID, Address: config.Address, Version: config.Version}
 	writer := writes.NewProposer(self, tracker, strikes, acknowledged, group, counts, logger)
-	asker := reads.NewReader(tracker, strikes, writer, acknowledged, group, counts, logger)
-	follower := feed.NewFollower(tracker, strikes, acknowledged, asker.Require, group, logger)
+	level := &members.LevelGate{Members: tracker, Version: config.Version, Workers: group, Logger: logger}
+	asker := reads.NewReader(tracker, level, strikes, writer, acknowledged, group, counts, logger)
+	level.Registry = asker.Registry
+	follower := feed.NewFollower(tracker, level, strikes, acknowledged, group, logger)
 	revocations := &revocationWatch{members: tracker, read: asker.Revocations, revoked: config.Revoked}
 
 	checker := &health.Checker{
-		Members: tracker, Writes: writer, StrikesOf: strikes.StrikesOf, Cities: asker.FirstCities,
+		Members: tracker, Writes: writer, Outdated: level.Outdated, StrikesOf: strikes.StrikesOf, Cities: asker.FirstCities,
 		ReadProblems: strikes.ReadProblems, KnowsRevocations: revocations.isInformed, Workers: group, Logger: logger,
 		FrontEnd: config.ID, Bulletin: config.Bulletin, Notes: config.Notes, RevokedBefore: revocations.lastKnown,
 		CannotWrite: condition.Condition{Grace: outageGrace},
 	}
 
-	return &Core{
-		workers: group, metrics: counts, members: tracker, judge: strikes, proposer: writer, reader: asker,
-		revocations: revocations, acknowledged: acknowledged,
-		follower: follower,
-		guard:    &guard{members: tracker, reads: asker, writes: writer},
-		sampler:  &sampler{watch: writer.Watch(), members: tracker, workers: group},
-		raftLog: &backups.LogReader{
-			Members: tracker, WrongRead: strikes.WrongRead, Workers: group,
-			Sources: &hedge.Sources{Workers: group, Judge: strikes, Kind: replica.EntriesRead},
-		},
-		saver: &backups.Saver{
+	votes := &sampler{watch: writer.Watch(), members: tracker, workers: group}
+	served := calls{
+		writeCalls: &guard{members: tracker, level: level, reads: asker, writes: writer},
+		readCalls:  asker, feedCalls: follower, healthCalls: checker, votesCall: votes,
+		backupCalls: &backups.Saver{
 			Members: tracker, LatestIndex: asker.LatestIndex, StrikesOf: strikes.StrikesOf,
 			Workers: group, Logger: logger,
 		},
-		operator: &admin.Operator{
-			FrontEnd: config.ID, Version: config.Version, Members: tracker, Targets: writer.Targets(),
-			Revocations: asker.Revocations, Workers: group, Logger: logger,
+		logCall: &backups.LogReader{
+			Members: tracker, WrongRead: strikes.WrongRead, Workers: group,
+			Sources: &hedge.Sources{Workers: group, Judge: strikes, Kind: cluster.EntriesRead},
 		},
-		checker: checker,
+		operatorCalls: &admin.Operator{
+			FrontEnd: config.ID, Version: config.Version, Members: tracker, Targets: writer.Targets(),
+			Revocations: asker.Revocations, Level: level, Workers: group, Logger: logger,
+		},
+	}
+
+	return &Core{
+		calls: served, workers: group, metrics: counts, members: tracker, judge: strikes, proposer: writer, reader: asker,
+		level: level, follower: follower, checker: checker, sampler: votes, revocations: revocations, acknowledged: acknowledged,
 		rollbacks: &rollbackWatch{
 			members: tracker, acknowledged: acknowledged, cities: asker.FirstCities, log: writer,
 			follower: follower, alarm: checker, logger: logger,
@@ -184,11 +184,12 @@ func assemble(config Config) *Core {
 func (c *Core) Run(ctx context.Context) {
 	c.workers.Open()
 	c.members.Start()
+	c.workers.Start(c.level.Run)
 	c.workers.Start(c.proposer.Run)
 	c.workers.Start(c.follower.Run)
 	c.workers.Start(c.judge.WatchPrograms)
 	c.workers.Start(c.rollbacks.run)
-	c.workers.Start(func(ctx context.Context) { c.reader.Cities(ctx) })
+	c.workers.Start(c.reader.LearnCities)
 	if c.revocations.revoked != nil {
 		c.workers.Start(c.revocations.run)
 	}

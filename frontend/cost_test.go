@@ -114,29 +114,15 @@ func TestBriefReadEndsWhereItWouldBeLong(t *testing.T) {
 func TestOneNodeCannotMakeAReadLong(t *testing.T) {
 	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.mustSucceed(addEvent(1, 5), immediately)
-		for _, reason := range []cluster.Decline{cluster.DeclinedLong, cluster.DeclinedNew} {
-			h.fake.setLies(h.node(1), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
-				*answer = cluster.Answer{Declined: reason}
-			}})
-
-			reply, err := h.core.Read(cost.Briefly(h.t.Context()), getEvent(1))
-			if err != nil {
-				t.Fatal(err)
-			}
-			h.wantEvent(reply, seatCount{capacity: 5})
-		}
-	})
-}
-
-// DeclinedNew is the answer of a node whose version does not know the query.
-func TestPageOfAScheduleNeedsNewNodes(t *testing.T) {
-	withReadyFrontEnd(t, 3, func(h *harness) {
-		h.allLie(lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
-			*answer = cluster.Answer{Declined: cluster.DeclinedNew}
+		h.fake.setLies(h.node(1), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
+			*answer = cluster.Answer{Declined: cluster.DeclinedLong}
 		}})
 
-		_, err := h.core.ReadSchedule(h.t.Context(), schedule(1), dems.EventKey{}, 10) // the first 10 bookings
-		equal(t, dems.UpgradeRequired, dems.CodeOf(err))
+		reply, err := h.core.Read(cost.Briefly(h.t.Context()), getEvent(1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.wantEvent(reply, seatCount{capacity: 5})
 	})
 }
 

@@ -21,7 +21,7 @@ const leaderLag = 5 * farTrip
 
 // lateReplica is a replica that supports AwaitResults, and whose replies to proposals are late.
 type lateReplica struct {
-	cluster.Replica
+	NodeClient
 	roundTrip time.Duration
 	calls     *awaitCalls
 }
@@ -32,7 +32,7 @@ type awaitCalls struct{ awaited, cancelled atomic.Int64 }
 func (r lateReplica) RoundTrip() (time.Duration, bool) { return r.roundTrip, true }
 
 func (r lateReplica) Propose(ctx context.Context, entry []byte) (batchReply, error) {
-	reply, err := r.Replica.Propose(ctx, entry)
+	reply, err := r.NodeClient.Propose(ctx, entry)
 	time.Sleep(leaderLag)
 	if ctx.Err() != nil {
 		r.calls.cancelled.Add(1)
@@ -59,7 +59,7 @@ func withLateLeader(t *testing.T, roundTrip time.Duration, body func(h *harness,
 		h.fake.delay = func() time.Duration { return farTrip / 2 }
 		h.core = h.start("fe1", func(config *Config) {
 			dial := config.Dial
-			config.Dial = func(address string) cluster.Replica { return lateReplica{dial(address), roundTrip, calls} }
+			config.Dial = func(address string) NodeClient { return lateReplica{dial(address), roundTrip, calls} }
 		})
 		h.awaitReady(h.core)
 

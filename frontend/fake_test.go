@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,7 +15,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/peer/replica"
 )
 
 // fakeCluster is a cluster of fake nodes. All of them apply the same log, each to its own state
@@ -31,6 +31,8 @@ type fakeCluster struct {
 	leader        *fakeNode // nil: nobody leads
 	term          uint64
 	configuration uint64
+	sites         []cluster.Site
+	level         cluster.Level // 0 until the first raise
 	members       []cluster.Member
 	changed       chan struct{}                                  // closed and replaced at every change
 	dialled       map[string]int                                 // connections opened, by address
@@ -48,6 +50,7 @@ const (
 	hanging            // calls get no answer
 	disconnected       // calls of the front end fail with an unknown outcome; peers reach the node
 	silent             // calls of the front end get no answer; peers reach the node
+	tooOld             // it has no protocol in common with the front end
 )
 
 // fakeNode is one node. It is correct unless a test sets its lies.
@@ -71,7 +74,7 @@ type fakeNode struct {
 	queries     int              // calls of Query
 	backups     int              // calls of Backup
 	reports     []cluster.Report // as received from front ends, like hints and suspects
-	hints       []replica.Hint
+	hints       []cluster.Hint
 	suspects    []cluster.Suspicion
 	statuses    atomic.Int64 // calls of Status
 }
@@ -102,8 +105,15 @@ type batchReply = cluster.BatchReply
 // proposal has the signature of Propose. lies.propose gets the correct behaviour as next.
 type proposal = func(ctx context.Context, entry []byte) (batchReply, error)
 
-// newFakeCluster returns a cluster at feature level 1 of the voters n1, n2 and so on. n1 leads in term 1.
+// newFakeCluster returns a cluster at the floor of the voters n1, n2 and so on. n1 leads in term 1.
 func newFakeCluster(t testing.TB, nodes int) *fakeCluster {
+	c := newFakeClusterAtLevel1(t, nodes)
+	c.raise(cluster.Floor)
+	return c
+}
+
+// newFakeClusterAtLevel1 is like newFakeCluster, but the nodes have only registered.
+func newFakeClusterAtLevel1(t testing.TB, nodes int) *fakeCluster {
 	c := &fakeCluster{t: t, term: 1, configuration: 1, changed: make(chan struct{}), dialled: map[string]int{},
 		closed: map[string]int{}}
 	for range nodes {
@@ -119,6 +129,39 @@ func newFakeCluster(t testing.TB, nodes int) *fakeCluster {
 	}
 	c.leader = c.nodes[0]
 	return c
+}
+
+// raise raises the feature level, and returns the index of that entry. Callers hold mu, unless the cluster is new.
+func (c *fakeCluster) raise(to cluster.Level) uint64 {
+	c.level, c.configuration = to, uint64(len(c.log)+1)
+	topology := c.topology()
+	return c.append(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: cluster.Change{
+		Kind: cluster.Raise, Level: to, Cluster: topology.Cluster, Sites: topology.Sites, Secret: [16]byte{1}, Time: time.UnixMilli(1),
+	}}))
+}
+
+// reconfigure commits an entry that stands for a change of the members. Callers hold mu.
+func (c *fakeCluster) reconfigure() {
+	c.configuration = uint64(len(c.log) + 1)
+	at := time.UnixMilli(1)
+	c.append(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: cluster.Time{AtLeast: at, AtMost: at}}))
+}
+
+// topology returns the topology that the nodes report. It has a site for each node that has ever been a member. Callers
+// hold mu.
+func (c *fakeCluster) topology() cluster.Topology {
+	if c.level == 0 {
+		return cluster.Topology{}
+	}
+	for _, member := range c.members {
+		if !slices.ContainsFunc(c.sites, func(site cluster.Site) bool { return site.Node == member.ID }) {
+			c.sites = append(c.sites, cluster.Site{Node: member.ID, Phase: cluster.Joined, Address: member.Address})
+		}
+	}
+	return cluster.Topology{
+		Level: c.level, Cluster: cluster.ID{1}, Index: c.configuration, Sites: slices.Clone(c.sites),
+		Cities: dems.DefaultCities().String(),
+	}
 }
 
 // delayBy delays every request and every response by a random time below most, in whole microseconds.
@@ -153,11 +196,11 @@ func (c *fakeCluster) addresses() []string {
 }
 
 // dial returns the replica at an address, even if no node is there.
-func (c *fakeCluster) dial(address string) cluster.Replica {
+func (c *fakeCluster) dial(address string) NodeClient {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.dialled[address]++
-	return &fakeReplica{c, address}
+	return &fakeReplica{cluster: c, address: address}
 }
 
 // change makes a change and wakes every call that waits for one.
@@ -284,8 +327,35 @@ func (n *fakeNode) report(index uint64, applied *fsm.Applied) {
 
 // fakeReplica is the connection to a fake node.
 type fakeReplica struct {
+	unusedCalls
 	cluster *fakeCluster
 	address string
+}
+
+// unusedCalls is a client that has no connection to care for, and rejects the calls that the fake nodes do not serve.
+type unusedCalls struct{ NodeClient }
+
+var errNotServed = &cluster.ReplicaError{Kind: cluster.BadRequest, Err: errors.ErrUnsupported}
+
+func (unusedCalls) Expect(cluster.ID)                {}
+func (unusedCalls) Redial()                          {}
+func (unusedCalls) Close() error                     { return nil }
+func (unusedCalls) RoundTrip() (time.Duration, bool) { return 0, false }
+
+func (unusedCalls) Health(context.Context) (cluster.Health, error) { return cluster.Health{}, nil }
+func (unusedCalls) TimeWrite(context.Context, []byte) error        { return errNotServed }
+func (unusedCalls) Depose(context.Context, cluster.Demand) error   { return errNotServed }
+
+func (unusedCalls) AwaitResults(context.Context, uint64, uint64) (cluster.BatchReply, error) {
+	return cluster.BatchReply{}, errNotServed
+}
+
+func (unusedCalls) Consult(context.Context, cluster.Complaint) (cluster.LeaderReport, error) {
+	return cluster.LeaderReport{}, errNotServed
+}
+
+func (unusedCalls) Post(context.Context, cluster.Bulletin) ([]cluster.Bulletin, error) {
+	return nil, errNotServed
 }
 
 var errConnectionLost = &cluster.ReplicaError{Kind: cluster.UnknownOutcome}
@@ -319,6 +389,8 @@ func (r *fakeReplica) call(ctx context.Context, do func(n *fakeNode) (done bool,
 			return &cluster.ReplicaError{Kind: cluster.UnknownOutcome, Err: ctx.Err()}
 		case (n == nil || n.reach == dead) && !sent: // the request never left, so it certainly had no effect
 			return &cluster.ReplicaError{Kind: cluster.NotApplied}
+		case n != nil && n.reach == tooOld:
+			return cluster.NewReplicaError(cluster.NotApplied, cluster.ErrTooOld)
 		case n == nil || n.reach == dead || n.reach == disconnected:
 			return errConnectionLost
 		case n.reach == up:
@@ -376,8 +448,35 @@ func (r *fakeReplica) Close() error {
 	return nil
 }
 
-// ReadIndex implements cluster.Replica. Front ends do not ask for it.
-func (r *fakeReplica) ReadIndex(context.Context) (uint64, error) { return 0, errors.ErrUnsupported }
+func (r *fakeReplica) ReadIndex(ctx context.Context) (index uint64, err error) {
+	err = r.call(ctx, func(n *fakeNode) (bool, error) {
+		if n.cluster.leader != n {
+			return true, &cluster.ReplicaError{Kind: cluster.NotLeader}
+		}
+		index = n.machine.Index()
+		return true, nil
+	})
+	return index, err
+}
+
+// Change implements only the raise.
+func (r *fakeReplica) Change(ctx context.Context, change cluster.Change) (changed cluster.Changed, err error) {
+	err = r.call(ctx, func(n *fakeNode) (bool, error) {
+		changed.Index = n.cluster.raise(change.Level)
+		return true, nil
+	})
+	return changed, err
+}
+
+func (r *fakeReplica) HistorySince(ctx context.Context, request cluster.HistoryRequest) (reply cluster.HistoryReply, err error) {
+	err = r.call(ctx, func(n *fakeNode) (bool, error) {
+		history := n.machine.History()
+		reply = history.Since(request.Known)
+		reply.Witness, reply.Applied = cluster.Witness{Node: n.id, Incarnation: n.incarnation}, n.machine.Index()
+		return reply.Applied >= request.MinIndex, nil
+	})
+	return reply, err
+}
 
 // Propose implements cluster.Replica. A node that does not lead relays the entry to the leader,
 // which it may reach although the front end does not.
@@ -569,7 +668,7 @@ func (r *fakeReplica) Query(ctx context.Context, batch cluster.QueryBatch) (repl
 		if n.machine.Index() < batch.MinIndex {
 			return false, nil
 		}
-		reply = cluster.QueryReply{Node: n.id, Incarnation: n.incarnation, Applied: n.machine.Index()}
+		reply = cluster.QueryReply{Node: n.id, Incarnation: n.incarnation, Applied: n.machine.Index(), Topology: n.cluster.topology().Index}
 		for i := range batch.Queries {
 			reply.Answers = append(reply.Answers, n.machine.Query(&batch.Queries[i]))
 		}
@@ -594,9 +693,9 @@ func (r *fakeReplica) Status(ctx context.Context) (status cluster.NodeStatus, er
 		n.statuses.Add(1)
 		status = cluster.NodeStatus{
 			ID: n.id, Incarnation: n.incarnation, Address: n.address, Ready: !n.unready, Term: c.term,
-			Applied: n.machine.Index(),
-			Digest:  n.machine.Digest(), Configuration: c.configuration, Revocations: n.machine.NewestRevocation(),
-			Members: append([]cluster.Member(nil), c.members...),
+			Applied: n.machine.Index(), Time: time.Now(), MaxLevel: cluster.MaxLevel,
+			Digest: n.machine.Digest(), Configuration: c.configuration, Revocations: n.machine.NewestRevocation(),
+			Members: append([]cluster.Member(nil), c.members...), Topology: c.topology(), Version: n.version,
 		}
 		if c.leader != nil {
 			status.Leader = c.leader.id
@@ -656,14 +755,14 @@ func (r *fakeReplica) Report(ctx context.Context, report cluster.Report) error {
 	})
 }
 
-func (r *fakeReplica) Hint(ctx context.Context, hint replica.Hint) error {
+func (r *fakeReplica) Hint(ctx context.Context, hint cluster.Hint) error {
 	return r.call(ctx, func(n *fakeNode) (bool, error) {
 		n.hints = append(n.hints, hint)
 		return true, nil
 	})
 }
 
-func (r *fakeReplica) Sample(context.Context, replica.SampleRequest) (cluster.Sample, error) {
+func (r *fakeReplica) Sample(context.Context, cluster.SampleRequest) (cluster.Sample, error) {
 	panic("a front end has asked for a sample")
 }
 

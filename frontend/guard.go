@@ -16,6 +16,7 @@ import (
 // cannot store them.
 type guard struct {
 	members *members.Tracker
+	level   *members.LevelGate
 	reads   guardReads
 	writes  guardWrites
 
@@ -29,18 +30,17 @@ const pollAfter = 4096
 
 // guardReads is the part of reads.Reader that the guard uses.
 type guardReads interface {
-	Read(ctx context.Context, command dems.Command) (members.Reply, error)
-	RequireLevel(ctx context.Context, level cluster.Level) error
-	ReadSome(ctx context.Context, commands []dems.Command) ([]members.Reply, error)
+	Read(ctx context.Context, command dems.Command) (Reply, error)
+	ReadSome(ctx context.Context, commands []dems.Command) ([]Reply, error)
 }
 
 // guardWrites is the part of writes.Proposer that the guard uses.
 type guardWrites interface {
-	Do(ctx context.Context, command dems.Command) (members.Reply, error)
-	DoSome(ctx context.Context, commands []dems.Command) (writes.Replies, error)
+	Do(ctx context.Context, command dems.Command) (Reply, error)
+	DoSome(ctx context.Context, commands []dems.Command) (Replies, error)
 }
 
-// Do implements Cluster.Do.
+// Do implements Core.Do.
 //
 // While a majority of the nodes is nearly out of disk or memory, it rejects commands that would make the state grow, so
 // that all other requests continue to work. But every command in the log also makes the city logs longer, even if the
@@ -48,9 +48,9 @@ type guardWrites interface {
 // something.
 func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
 	if !command.Op.Mutates() {
-		return g.Read(ctx, command)
+		return g.reads.Read(ctx, command)
 	}
-	if err := g.reads.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
+	if err := g.level.Require(ctx, cluster.LevelOfCommand(&command)); err != nil {
 		return Reply{}, err
 	}
 
@@ -70,8 +70,7 @@ func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
 			"The nodes have almost no %s left, so nothing can be added. Ask an operator for help, or remove something.", short)
 	}
 
-	reply, err := g.writes.Do(ctx, command)
-	return Reply(reply), err
+	return g.writes.Do(ctx, command)
 }
 
 // adds reports whether command can make the state grow. If in doubt, it reports true.
@@ -87,7 +86,7 @@ func (g *guard) adds(ctx context.Context, command dems.Command) bool {
 		// The command either creates something or updates it, and a read shows which. A user who may not read the
 		// record may not create it either. Such a command is let through, so that the user gets the nodes' permission
 		// error.
-		reply, err := g.Read(ctx, command.Lookup())
+		reply, err := g.reads.Read(ctx, command.Lookup())
 		switch code := reply.Result.Code; {
 		case err != nil: // it is unknown whether the record exists
 		case code == dems.ForbiddenRole, code == dems.ForbiddenCustomer:
@@ -126,20 +125,17 @@ func (g *guard) removes(ctx context.Context, command dems.Command) bool {
 		return true
 	}
 
-	reply, err := g.Read(ctx, command.Lookup())
+	reply, err := g.reads.Read(ctx, command.Lookup())
 	return err == nil && removal.IsFound(&command, &reply.Result)
 }
 
-// Read implements Cluster.Read.
-func (g *guard) Read(ctx context.Context, command dems.Command) (Reply, error) {
-	reply, err := g.reads.Read(ctx, command)
-	return Reply(reply), err
-}
-
-// DoSome implements Streamer.DoSome.
+// DoSome implements Core.DoSome.
 func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, error) {
 	if len(commands) == 0 {
 		return Replies{}, nil
+	}
+	if err := g.level.RequireFloor(ctx); err != nil {
+		return Replies{}, err
 	}
 
 	view := g.members.View()
@@ -159,8 +155,7 @@ func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, e
 		g.members.Refresh()
 	}
 
-	replies, err := g.writes.DoSome(ctx, commands[:count])
-	return Replies(replies), err
+	return g.writes.DoSome(ctx, commands[:count])
 }
 
 // readSome is DoSome for consecutive reads.
@@ -182,10 +177,13 @@ func (g *guard) readSome(ctx context.Context, commands []dems.Command) (Replies,
 
 // doAlone executes one command of a batch stream as if it were a separate request.
 func (g *guard) doAlone(ctx context.Context, command dems.Command) (Replies, error) {
-	replies, err := doOne(ctx, g, command)
-	if err == nil && writes.IsSkipped(&replies.Results[0]) {
+	reply, err := g.Do(ctx, command)
+	if err != nil {
+		return Replies{}, err
+	}
+	if writes.IsSkipped(&reply.Result) {
 		// The nodes did not execute the command. DoSome reports that as an error, not as a result.
 		return Replies{}, &dems.Error{Code: dems.Unavailable}
 	}
-	return replies, err
+	return Replies{Results: []dems.Result{reply.Result}, Sequence: reply.Sequence, Agreeing: reply.Agreeing, Asked: reply.Asked}, nil
 }

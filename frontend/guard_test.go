@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"dems"
-	"dems/cluster"
 	"dems/frontend/internal/members"
 )
 
@@ -19,8 +18,6 @@ func (r *fixedReads) Read(context.Context, dems.Command) (members.Reply, error) 
 func (r *fixedReads) ReadSome(context.Context, []dems.Command) ([]members.Reply, error) {
 	return []members.Reply{{Result: dems.Result(*r)}}, nil
 }
-
-func (*fixedReads) RequireLevel(context.Context, cluster.Level) error { return nil }
 
 // While the nodes are short of space, the guard rejects commands that add to the state, and in the end all that remove
 // nothing. To classify a command, it reads the order that the command is about.

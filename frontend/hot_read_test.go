@@ -40,7 +40,7 @@ func (h *harness) answerAtDifferentIndexes(matches func(*cluster.Query) bool) {
 func isAtAnyIndex(query *cluster.Query) bool { return !query.Kind.Meets() }
 
 // Peek reads an event without a record in the city logs, and never waits for a common index. If the nodes answer for
-// different versions, it finds the event by browsing the events of its day.
+// different versions, it finds the event by browsing for its ID.
 func TestPeekStaysOutOfTheLogs(t *testing.T) {
 	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.mustSucceed(addEvent(1, 5), immediately)
@@ -57,7 +57,7 @@ func TestPeekStaysOutOfTheLogs(t *testing.T) {
 						t.Error("a node is asked to record the read")
 					case query.Kind == cluster.OperationQuery:
 						answer.Version += drift * uint64(i)
-					case query.Kind == cluster.BrowseQuery && drift > 0 && query.Browse.From == event.Key.ID.Date:
+					case query.Kind == cluster.BrowseQuery && drift > 0 && query.Browse.ID == event.Key.ID:
 						*answer = cluster.Answer{Version: 1, Result: page}
 					}
 				}})

@@ -15,7 +15,7 @@ import (
 
 // addMember adds a node to the members, in a new configuration. Callers hold mu.
 func (w *fakeCluster) addMember(n *fakeNode, suffrage cluster.Suffrage) {
-	w.configuration = uint64(len(w.log) + 1)
+	w.reconfigure()
 	for i := range w.members {
 		if w.members[i].ID == n.id {
 			w.members[i].Suffrage = suffrage
@@ -92,7 +92,7 @@ func TestMissedReplacements(t *testing.T) {
 				members[i].Incarnation, h.node(i+1).incarnation = 2, 2
 			}
 			h.fake.members = members
-			h.fake.configuration = uint64(len(h.fake.log) + 1)
+			h.fake.reconfigure()
 		})
 		waitForPolls()
 		if reply := h.mustSucceed(book(1, 1), immediately); reply.Asked != 3 {
@@ -116,7 +116,7 @@ func TestWaitingReadOutlivesAReplacement(t *testing.T) {
 
 		h.fake.change(func() {
 			h.fake.members[1].Incarnation = 2
-			h.fake.configuration = uint64(len(h.fake.log) + 1)
+			h.fake.reconfigure()
 			h.node(2).incarnation, h.node(2).reach = 2, up
 		})
 		h.wantEvent(h.awaitSuccess(read, 2*members.PollInterval), seatCount{capacity: 5})

@@ -40,7 +40,7 @@ func TestReadNeedsAMajority(t *testing.T) {
 			t.Errorf("got %+v", view)
 		}
 		list := h.mustSucceed(listEvents(), immediately)
-		equal(t, []dems.EventView{{Key: testEvent(1), Capacity: 5, Booked: 1}}, list.Result.Events)
+		equal(t, []dems.EventView{{Key: testEvent(1), Capacity: 5, Booked: 1, Revision: 1}}, list.Result.Events)
 		scheduled := h.mustSucceed(schedule(1), immediately)
 		equal(t, []dems.EventKey{testEvent(1)}, scheduled.Result.Bookings)
 		empty := h.mustSucceed(schedule(2), immediately)

@@ -33,7 +33,7 @@ func withDelays(t *testing.T, test func(h *harness)) {
 // reportSites makes n report a topology with the three members, and with additional sites. index is its log index.
 func (h *harness) reportSites(n *fakeNode, index uint64, additional ...cluster.Site) {
 	topology := cluster.Topology{
-		Level: cluster.Level2, Cluster: cluster.ID{1}, Index: index, Cities: dems.DefaultCities().String(),
+		Level: cluster.Floor, Cluster: cluster.ID{1}, Index: index, Cities: dems.DefaultCities().String(),
 	}
 	for number := 1; number <= 3; number++ {
 		member := h.node(number)

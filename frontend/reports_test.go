@@ -54,7 +54,7 @@ func TestNonvotersAreNotJudged(t *testing.T) {
 	withReadyFrontEnd(t, 4, func(h *harness) {
 		h.fake.change(func() {
 			h.fake.members[3].Suffrage = cluster.Nonvoter
-			h.fake.configuration++
+			h.fake.reconfigure()
 		})
 		waitForPolls()
 		h.fake.setLies(h.node(4), lies{results: alterCapacity(1), vote: stateLie})
@@ -74,7 +74,7 @@ func TestOtherIncarnationsDoNotCount(t *testing.T) {
 			withReadyFrontEnd(t, 3, func(h *harness) {
 				h.fake.change(func() {
 					h.fake.members[2].Incarnation = 2
-					h.fake.configuration++
+					h.fake.reconfigure()
 					h.node(3).incarnation = incarnation
 				})
 				waitForPolls()
@@ -111,7 +111,7 @@ func TestNewIncarnationHasNoStrikes(t *testing.T) {
 		h.wantStrikesAndState(h.node(3), 2, "suspected")
 		h.fake.change(func() {
 			h.fake.members[2].Incarnation, h.node(3).incarnation = 2, 2
-			h.fake.configuration++
+			h.fake.reconfigure()
 		})
 		waitForPolls()
 		h.wantStrikesAndState(h.node(3), 0, "healthy")

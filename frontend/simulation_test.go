@@ -257,7 +257,7 @@ func (s *simulation) lie(n *fakeNode) lies {
 		{forward: relayFaults["pretends"]},
 		// It relays the entry, but claims that it has not.
 		{forward: func(ctx context.Context, entry []byte) (batchReply, error) {
-			_, _ = (&fakeReplica{s.fake, n.address}).forward(ctx, entry)
+			_, _ = (&fakeReplica{cluster: s.fake, address: n.address}).forward(ctx, entry)
 			return batchReply{}, &cluster.ReplicaError{Kind: cluster.NotApplied}
 		}},
 		{propose: proposalFaults["hangs"], status: claimToLead(n.id)},

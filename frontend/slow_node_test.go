@@ -69,12 +69,10 @@ func TestLateAnswersForAnotherVersionCauseHints(t *testing.T) {
 	})
 }
 
-// n2 lags, so the pages of n1 and n2 differ. Only n3 could confirm the newest record.
+// n2 lacks a record, so the pages of n1 and n2 differ. Only n3 could confirm the newest record.
 func TestCityLogDoesNotWaitForANodeThatIsDown(t *testing.T) {
-	withReadyFrontEnd(t, 3, func(h *harness) {
-		h.mustSucceed(addEvent(1, 5), immediately)
-		h.fake.setLagging(h.node(2), true)
-		h.mustSucceed(book(1, 1), immediately)
+	withLevel1Records(t, 2, func(h *harness) {
+		h.fake.change(func() { h.node(2).records[toronto] = h.node(2).records[toronto][:1] })
 		h.fake.setReach(h.node(3), silent)
 		time.Sleep(2*members.PollInterval + members.NodeTimeout)
 

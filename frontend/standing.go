@@ -12,12 +12,19 @@ const NodesHint = members.NodesHint
 type Standing struct {
 	Level   cluster.Level // the cluster's feature level is at least this
 	InTouch bool          // a majority of the current voters responds
+	// Outdated is the error that requests get because the nodes are too old for this front end, or because the cluster
+	// has not been raised to cluster.Floor. It is nil otherwise, also while a new cluster bootstraps.
+	Outdated error
 }
 
 // Standing returns what the last polls have shown.
 func (c *Core) Standing() Standing {
 	view := c.members.View()
-	return Standing{Level: view.Level(), InTouch: view.IsInTouch()}
+	standing := Standing{Level: view.Level(), InTouch: view.IsInTouch()}
+	if err := c.level.Outdated(); err != nil {
+		standing.Outdated = err
+	}
+	return standing
 }
 
 // ClusterID returns the cluster's ID, and whether a majority has reported one. It contacts no node.

@@ -28,7 +28,8 @@ func TestStatus(t *testing.T) {
 			want := cluster.NodeView{
 				ID: h.fake.nodes[i].id, Incarnation: 1, State: "healthy", Suffrage: cluster.Voter,
 				Applied: uint64(h.fake.logLength()),
-				Digest:  h.fake.nodes[i].machine.Digest(), MaxLevel: cluster.Level1, Address: h.fake.nodes[i].address,
+				Digest:  h.fake.nodes[i].machine.Digest(), MaxLevel: cluster.MaxLevel, Address: h.fake.nodes[i].address,
+				Phase: cluster.Joined,
 			}
 			equal(t, want, node)
 		}
@@ -72,8 +73,8 @@ func TestStatusOfNonvoters(t *testing.T) {
 	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.fake.change(func() { h.fake.addMember(h.fake.addNode(), cluster.Nonvoter) })
 		waitForPolls()
-		// A later configuration (any higher index will do) removes n1.
-		h.fake.change(func() { h.fake.members = h.fake.members[1:]; h.fake.configuration = 50; h.fake.leader = h.node(2) })
+		// A later configuration removes n1.
+		h.fake.change(func() { h.fake.members = h.fake.members[1:]; h.fake.reconfigure(); h.fake.leader = h.node(2) })
 		waitForPolls()
 		var got []string
 		for _, node := range h.core.Status(context.Background()).Nodes {
@@ -153,7 +154,7 @@ func TestMetricsAreRegistered(t *testing.T) {
 				t.Errorf("%s: %v", family.GetName(), family.Metric)
 			}
 		}
-		if len(families) != 22 { // all of the core's metrics, including three old names; update it when you add one
+		if len(families) != 19 { // all of the core's metrics; update it when you add one
 			t.Errorf("%d metrics", len(families))
 		}
 	}, func(c *Config) { c.Metrics = registry })

@@ -161,7 +161,7 @@ func TestLeaderRestartsAtOnce(t *testing.T) {
 // All other voters get a suspicion, with the term, but at most one every writes.SuspicionPause.
 func TestVotersGetSuspicions(t *testing.T) {
 	withReadyFrontEnd(t, 5, func(h *harness) {
-		h.fake.change(func() { h.fake.members[4].Suffrage = cluster.Nonvoter; h.fake.configuration++ })
+		h.fake.change(func() { h.fake.members[4].Suffrage = cluster.Nonvoter; h.fake.reconfigure() })
 		h.fake.elect(h.node(2))
 		waitForPolls()
 		h.mustSucceed(addEvent(1, 5), immediately)

@@ -81,7 +81,7 @@ var relayFaults = map[string]proposal{
 	"is busy": func(context.Context, []byte) (batchReply, error) {
 		return batchReply{}, &cluster.ReplicaError{Kind: cluster.NotApplied}
 	},
-	"is of an older version": func(context.Context, []byte) (batchReply, error) {
+	"reports an unknown outcome": func(context.Context, []byte) (batchReply, error) {
 		return batchReply{}, &cluster.ReplicaError{Kind: cluster.UnknownOutcome}
 	},
 	"hangs": func(ctx context.Context, _ []byte) (batchReply, error) {
@@ -121,7 +121,7 @@ func TestRelayChangesBatches(t *testing.T) {
 			withReadyFrontEnd(t, 5, func(h *harness) {
 				h.mustSucceed(addEvent(0, 5), immediately)
 				h.mustSucceed(addEvent(1, 5), immediately)
-				relay := &fakeReplica{h.fake, h.node(2).address}
+				relay := &fakeReplica{cluster: h.fake, address: h.node(2).address}
 				h.fake.setLies(h.node(2), lies{forward: func(ctx context.Context, data []byte) (batchReply, error) {
 					entry, err := cluster.DecodeEntry(data)
 					if entry.Kind != cluster.BatchEntry || err != nil {
@@ -193,7 +193,7 @@ func TestRelayOpensNoSession(t *testing.T) {
 					decoded.Kind == cluster.RegisterFrontEndEntry {
 					return batchReply{}, nil
 				}
-				reply, err := (&fakeReplica{h.fake, h.node(2).address}).forward(ctx, entry)
+				reply, err := (&fakeReplica{cluster: h.fake, address: h.node(2).address}).forward(ctx, entry)
 				time.Sleep(forwardTime)
 				return reply, err
 			}})
@@ -222,7 +222,7 @@ func TestRelayDeniesABatch(t *testing.T) {
 		h.fake.setLies(h.node(3), lies{status: func(s *cluster.NodeStatus) { s.Leader = "" }})
 		waitForPolls()
 		h.fake.setLies(h.node(2), lies{forward: func(ctx context.Context, entry []byte) (batchReply, error) {
-			_, _ = (&fakeReplica{h.fake, h.node(2).address}).forward(ctx, entry)
+			_, _ = (&fakeReplica{cluster: h.fake, address: h.node(2).address}).forward(ctx, entry)
 			return batchReply{}, &cluster.ReplicaError{Kind: cluster.NotApplied}
 		}, noVotes: true, noResults: true})
 		h.fake.setReach(h.node(1), silent)

@@ -40,9 +40,9 @@ type sampler struct {
 	workers *work.Group
 }
 
-// run implements Cluster.Votes. It shows the newest batch once per samplePeriod, and each batch on which a node was
+// Votes implements Core.Votes. It shows the newest batch once per samplePeriod, and each batch on which a node was
 // wrong.
-func (s *sampler) run(ctx context.Context, show func(Votes) error) error {
+func (s *sampler) Votes(ctx context.Context, show func(Votes) error) error {
 	ctx, cancel := s.workers.Bind(ctx)
 	defer cancel()
 	wrong, leave := s.watch.Join()

@@ -31,7 +31,7 @@ type route struct {
 // option makes a front end reach the nodes through the route.
 func (r *route) option(config *Config) {
 	dial := config.Dial
-	config.Dial = func(address string) cluster.Replica { return routed{dial(address), r} }
+	config.Dial = func(address string) NodeClient { return routed{dial(address), r} }
 }
 
 func (r *route) hold(holdUp func(ctx context.Context, batch uint64)) {
@@ -64,7 +64,7 @@ func (r *route) holdNext() (release func()) {
 }
 
 type routed struct {
-	cluster.Replica
+	NodeClient
 	route *route
 }
 
@@ -73,7 +73,7 @@ func (r routed) RoundTrip() (time.Duration, bool) { return r.route.roundTrip, tr
 func (r routed) Propose(ctx context.Context, entry []byte) (batchReply, error) {
 	decoded, err := cluster.DecodeEntry(entry)
 	if err != nil || decoded.Kind != cluster.BatchEntry {
-		return r.Replica.Propose(ctx, entry)
+		return r.NodeClient.Propose(ctx, entry)
 	}
 
 	r.route.mu.Lock()
@@ -87,7 +87,7 @@ func (r routed) Propose(ctx context.Context, entry []byte) (batchReply, error) {
 	if holdUp != nil {
 		holdUp(ctx, decoded.Batch.Number)
 	}
-	return r.Replica.Propose(ctx, entry)
+	return r.NodeClient.Propose(ctx, entry)
 }
 
 // withSlowBatches runs body with a front end whose batches take farTrip, while its connections report roundTrip. The

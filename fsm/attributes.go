@@ -85,13 +85,14 @@ func (a attributes) with(command *dems.Command) attributes {
 // that date.
 func (a *attributes) check(id dems.EventID) dems.Code {
 	isDated := a.details != nil && a.details.Date != dems.Date{}
+	endsTooEarly := a.details != nil && a.details.EndDate != dems.Date{} && a.details.EndDate.Compare(id.Date) < 0
 
 	switch {
 	case a.capacity < 1 || a.capacity > dems.MaxCapacity:
 		return dems.InvalidCapacity
 	case a.details != nil && a.details.Validate() != nil:
 		return dems.MalformedRequest
-	case isDated != id.IsOwn() || dems.LastDayOf(id, a.shown()).Compare(id.Date) < 0:
+	case isDated != id.IsOwn() || endsTooEarly:
 		return dems.MalformedRequest
 	}
 	return dems.OK
@@ -120,7 +121,7 @@ func (a *attributes) appointment() dems.Details {
 	return values.Appointment()
 }
 
-func (e *event) startByAttributes() eventStart { return startOf(dems.PlaceOf(e.key.ID, e.shown())) }
+func (e *event) startByAttributes() eventStart { return startOf(dems.StartOf(e.key.ID, e.shown())) }
 
 func (e *event) lastDay(rule ending.Rule) dayNumber { return dayOf(rule.LastDay(e.key.ID, e.shown())) }
 

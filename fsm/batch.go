@@ -144,7 +144,7 @@ func (m *Machine) recordCommand(x *execution, position int, command *dems.Comman
 		// It was rejected for its user ID, and no city has a log for it.
 
 	default:
-		x.fact.ID.Place = m.timedFacts + uint32(position)
+		x.fact.ID.Offset = m.timedFacts + uint32(position)
 		x.fact.Command = *command
 		leaveOutOfHistory(x.fact)
 		m.addFact(x.fact, applied)

@@ -44,7 +44,7 @@ type contact struct {
 	shortNumber   uint16 // of a short customer ID
 	signIn        bool
 	undeliverable bool
-	sincePlace    uint32 // with sinceIndex, cluster.Contact.AddressSince
+	sinceOffset   uint32 // with sinceIndex, cluster.Contact.AddressSince
 	sinceIndex    uint64
 	updated       uint64 // in Unix milliseconds
 	revision      uint64 // see contactRevision
@@ -60,7 +60,7 @@ func newContact(c *cluster.Contact) *contact {
 		text:    c.Customer.Name + c.Name + c.Email + address,
 		idBytes: uint8(len(c.Customer.Name)), nameBytes: uint8(len(c.Name)), emailBytes: uint8(len(c.Email)),
 		city: c.Customer.City, shortNumber: c.Customer.Number, signIn: c.SignIn, undeliverable: c.Undeliverable,
-		sincePlace: c.AddressSince.Place, sinceIndex: c.AddressSince.Index,
+		sinceOffset: c.AddressSince.Offset, sinceIndex: c.AddressSince.Index,
 		updated: milliseconds(c.UpdatedAt), revision: c.Revision, addressIndex: c.AddressIndex,
 	}
 }
@@ -111,7 +111,7 @@ func (c *contact) view() cluster.Contact {
 			Customer: c.id(), Name: c.name(), Email: c.email(), SignIn: c.signIn, Undeliverable: c.undeliverable,
 			UpdatedAt: instant(c.updated), Revision: c.revision,
 		},
-		Address: c.address(), AddressIndex: c.addressIndex, AddressSince: dems.Position{Index: c.sinceIndex, Place: c.sincePlace},
+		Address: c.address(), AddressIndex: c.addressIndex, AddressSince: dems.Position{Index: c.sinceIndex, Offset: c.sinceOffset},
 	}
 }
 
@@ -135,7 +135,7 @@ func (c *contact) hash() hash {
 		shape |= 1 << 25
 	}
 	return hashOf(contactSeed, dems.UserID{City: c.city, Number: c.shortNumber}.Order(), xxh3.HashString(c.text), shape,
-		c.sinceIndex, uint64(c.sincePlace), c.updated, c.revision, c.addressIndex)
+		c.sinceIndex, uint64(c.sinceOffset), c.updated, c.revision, c.addressIndex)
 }
 
 // hash is zero until the first contact is stored, so the lower feature levels keep their digests.

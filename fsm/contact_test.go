@@ -173,7 +173,7 @@ func TestAddressSinceSeparatesChangesOfOneBatch(t *testing.T) {
 	s := maxLevelScenario(t)
 	s.ok(s.event("gala", 9, dems.Details{}), putName("ann", "Ann"))
 	s.do(s.bookOrder("ann/before", "gala*1"), putAccount("ann", "typo@example.org"), s.bookOrder("ann/after", "gala*1"))
-	firstOrder := dems.Position{Index: s.index, Place: 0}
+	firstOrder := dems.Position{Index: s.index, Offset: 0}
 
 	s.ok(putAccount("ann", "ann@example.org"))
 	if since := s.contactOf("ann").AddressSince; since != firstOrder {

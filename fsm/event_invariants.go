@@ -149,7 +149,7 @@ func (m *Machine) checkCustomers() (bookings int, err error) {
 // exceedsLimit reports whether the customer is beyond the default monthly limit in some month.
 func (c *customer) exceedsLimit() bool {
 	exceeds := func(seatKey uint64) bool {
-		return seatKey&foreignSeat != 0 && c.countForeignEvents(int(seatKey>>monthShift)) > dems.MaxForeignBookingsPerMonth
+		return seatKey&foreignSeat != 0 && c.countForeignEvents(int(seatKey>>monthShift)) > dems.DefaultMonthlyLimit
 	}
 
 	for seatKey := range c.bookings.All() {

@@ -287,7 +287,7 @@ func (m *Machine) checkTail(last dems.Position) error {
 			return broken("the open segment: %v", err)
 		}
 		if fact.ID.Compare(last) <= 0 || fact.ID.Index > m.history.Version {
-			return broken("the fact at %d.%d is out of order", fact.ID.Index, fact.ID.Place)
+			return broken("the fact at %d.%d is out of order", fact.ID.Index, fact.ID.Offset)
 		}
 
 		if records == 0 {

@@ -130,7 +130,7 @@ func (c *comparison) stampOf(batch *cluster.Batch) cluster.Time {
 func (c *comparison) expectFact(position int, command *dems.Command, result dems.Result) {
 	if c.model.has(feature.BoxOffice) && command.Op.Mutates() && !result.Replayed && isUser(command.By, c.first.Cities()) {
 		sent := cluster.Append(nil, command, cluster.CommandFields) // without what the operation does not take
-		fact := cluster.Fact{ID: dems.Position{Index: c.index, Place: uint32(position)}, Result: result}
+		fact := cluster.Fact{ID: dems.Position{Index: c.index, Offset: uint32(position)}, Result: result}
 		fact.Command, _ = cluster.Decode(sent, "command", cluster.CommandFields)
 		fact.Command.Code, fact.Result.Order = dems.TicketCode{}, nil // facts never contain ticket codes
 		fact.Result.Tickets = slices.Clone(result.Tickets)
@@ -243,7 +243,7 @@ func (c *comparison) passTime() {
 func (c *comparison) expectTimed(next model.State, timed dems.Timed, customer dems.UserID, event dems.EventKey) {
 	c.model.step(next)
 	c.expect(cluster.Fact{
-		ID: dems.Position{Index: c.index, Place: uint32(len(c.facts))}, Timed: timed,
+		ID: dems.Position{Index: c.index, Offset: uint32(len(c.facts))}, Timed: timed,
 		Command: dems.Command{Time: c.model.AtLeast, Customer: customer, Event: event},
 		Result:  dems.Result{Sequence: c.index},
 	})

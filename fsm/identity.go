@@ -46,5 +46,5 @@ func hashOfUser(seed uint64, user dems.UserID) uint64 {
 
 // hashOf returns the hash of id for eventIndex.byID. It leaves out the city, which is the same throughout an index.
 func (t *eventTable) hashOf(id dems.EventID) uint64 {
-	return packed.Hash(t.seed, uint64(startOf(dems.Place{Date: id.Date, Slot: id.Slot})), id.Name)
+	return packed.Hash(t.seed, uint64(startOf(dems.EventStart{Date: id.Date, Slot: id.Slot})), id.Name)
 }

@@ -191,3 +191,36 @@ func TestRunningEventIsNotOverFromLevel9(t *testing.T) {
 	s.advanceTo("2031-05-12 12:00")
 	s.ok(onNight(s.removal("night", dems.Archive)))
 }
+
+// At level 8, an event whose end time is before its start time ends on the day after its end date. London is one hour
+// ahead of UTC in May.
+func TestEarlierClosings(t *testing.T) {
+	s := level8Scenario(t, "Europe/London")
+	ownClosing := showAt("2031-05-20 18:00 16:00 2031-05-22")
+	ownClosing.Closes = time.Date(2031, 5, 20, 12, 0, 0, 0, time.UTC)
+	s.ok(
+		s.event("festival", 9, showAt("2031-05-20 18:00 16:00 2031-05-22")),
+		s.event("concert", 9, showAt("2031-05-20 19:00 22:00")),
+		s.event("closed", 9, showAt("2031-05-10 18:00 16:00 2031-05-12")),
+		s.event("own", 9, ownClosing),
+	)
+	listed := func() (text string) {
+		for _, c := range s.machine.EarlierClosings(cluster.Floor, time.Date(2031, 5, 15, 0, 0, 0, 0, time.UTC)) {
+			const layout = "02 15:04"
+			text += fmt.Sprintf("%s: %s instead of %s;", c.Event.ID.Name, c.After.Format(layout), c.Before.Format(layout))
+		}
+		return text
+	}
+	s.wantText(listed(), "festival: 22 15:00 instead of 23 15:00;")
+
+	s.mustChange(closeAtEndChange(false))
+	s.wantText(listed(), "")
+
+	// At level 8, a night that ends at 00:00 on its end date lasts through that day, and is over a day later.
+	s.ok(s.event("party", 9, showAt("2031-05-20 20:00 00:00 2031-05-21")))
+	s.mustChange(closeWhenOverChange(true))
+	s.wantText(listed(), "party: 21 12:00 instead of 22 12:00;")
+
+	s.mustChange(raiseToLevel(cluster.Level9))
+	s.wantText(listed(), "")
+}

@@ -132,7 +132,7 @@ func (s *state) browseEvents(b *dems.Browse, budget int, result *dems.Result) bo
 	wanted := selection{
 		city: b.City, eventType: typeID{b.Type, b.TypeName}, id: b.ID, shortOnly: b.ShortOnly,
 		from: dayOf(b.From), until: dayOf(b.Until),
-		after: position{b.After, startOf(b.After.Place())},
+		after: position{b.After, startOf(b.After.Start())},
 	}
 
 	// Events that are over are not on sale, so the search skips the past. But from must not move beyond until, which

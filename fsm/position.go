@@ -14,8 +14,8 @@ type position struct {
 	start eventStart
 }
 
-// eventStart is when an event begins (a dems.Place, which here means its place in the calendar), as one sortable
-// number: a dayNumber (16 bits), a slot, which is morning, afternoon or evening (2), and a start time (11).
+// eventStart is a dems.EventStart as one sortable number: a dayNumber (16 bits), a slot, which is morning, afternoon or
+// evening (2), and a start time (11).
 type eventStart uint32
 
 // dayNumber is a year (7 bits), a month (4) and a day of it (5). Not every number is a date.
@@ -27,8 +27,8 @@ func dayOf(d dems.Date) dayNumber {
 	return dayNumber(d.Year)<<9 | dayNumber(d.Month)<<5 | dayNumber(d.Day)
 }
 
-func startOf(p dems.Place) eventStart {
-	return eventStart(dayOf(p.Date))<<dayShift | eventStart(p.Slot)<<11 | eventStart(p.Start)
+func startOf(start dems.EventStart) eventStart {
+	return eventStart(dayOf(start.Date))<<dayShift | eventStart(start.Slot)<<11 | eventStart(start.Time)
 }
 
 func (s eventStart) day() dayNumber { return dayNumber(s >> dayShift) }

@@ -33,7 +33,7 @@ func (m *Machine) readSchedulePage(user dems.UserID, page *dems.Browse, result *
 
 	// A customer's lists are sorted by month but not within it, so whole months are read to fill a page. Rescheduling
 	// any event of those months can move it into or out of the page, so all of them count towards the version.
-	after := position{page.After, startOf(page.After.Place())}
+	after := position{page.After, startOf(page.After.Start())}
 	var events []*event
 	month, found := c.firstMonthFrom(after.start.month())
 	for ; found && len(events) <= page.Limit; month, found = c.firstMonthFrom(month + 1) {

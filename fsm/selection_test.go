@@ -116,7 +116,8 @@ func TestBrowseAgainstFilter(t *testing.T) {
 
 		var want []dems.EventKey
 		for _, v := range lists[at] {
-			touches := v.LastDay().Compare(b.From) >= 0 && (b.Until == dems.Date{} || v.Place().Date.Compare(b.Until) <= 0)
+			lastDay := h.machine.endRule().LastDay(v.Key.ID, v.Details)
+			touches := lastDay.Compare(b.From) >= 0 && (b.Until == dems.Date{} || v.Start().Date.Compare(b.Until) <= 0)
 			isOfType := b.Type == 0 || v.Key.Type == b.Type && v.Key.TypeName == b.TypeName
 			isNamed := (b.City == dems.City{} || v.Key.ID.City == b.City) && (b.ID == dems.EventID{} || v.Key.ID == b.ID)
 			if touches && isOfType && isNamed && (!b.ShortOnly || v.Key.IsShort()) {

@@ -56,12 +56,18 @@ func (s *state) isClosedAtEnd(e *event) bool {
 		return false
 	}
 
-	for _, zone := range s.catalogue.zones {
+	end, hasZone := s.catalogue.endOf(e, s.endRule())
+	return hasZone && end <= s.now.minute()
+}
+
+// endOf returns the moment at which e ends under rule, if its city has a time zone.
+func (c *catalogue) endOf(e *event, rule ending.Rule) (end int64, hasZone bool) {
+	for _, zone := range c.zones {
 		if zone.City == e.key.ID.City {
-			return s.catalogue.offsetsOf(zone.Zone).MomentOf(e.localEnd(s.endRule())) <= s.now.minute()
+			return c.offsetsOf(zone.Zone).MomentOf(e.localEnd(rule)), true
 		}
 	}
-	return false
+	return 0, false
 }
 
 // offsetsOf returns the offsets of a zone. They have no periods until a majority of the voters has confirmed some.

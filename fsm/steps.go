@@ -99,7 +99,7 @@ func (c *customer) entriesOfPage(page *dems.Browse) (entries int) {
 
 	// later counts the booked events in the months after that of page.After. Those are certain to follow it, so once
 	// they exceed page.Limit, readSchedulePage reads no more months.
-	first, later := startOf(page.After.Place()).month(), 0
+	first, later := startOf(page.After.Start()).month(), 0
 	month, found := c.firstMonthFrom(first)
 	for ; found && later <= page.Limit; month, found = c.firstMonthFrom(month + 1) {
 		from, until := uint64(month)<<monthShift, uint64(month+1)<<monthShift

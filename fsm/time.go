@@ -183,7 +183,7 @@ func (m *Machine) applyTime(applied *Applied) (refused string) {
 
 // timedFact starts the fact for a change to e that the time causes, and not a command. The caller completes it.
 func (m *Machine) timedFact(e *event) cluster.Fact {
-	fact := cluster.Fact{ID: dems.Position{Place: m.timedFacts}}
+	fact := cluster.Fact{ID: dems.Position{Offset: m.timedFacts}}
 	fact.Command = dems.Command{Time: instant(m.now.atLeast), Event: e.key}
 	m.timedFacts++
 	return fact

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"runtime"
 	"slices"
 
@@ -18,7 +19,6 @@ import (
 	"dems/node/internal/handover"
 	"dems/node/internal/health"
 	"dems/node/internal/membership"
-	"dems/node/internal/offline"
 	"dems/node/internal/ordering"
 	"dems/node/internal/readcheck"
 	"dems/node/internal/reads"
@@ -29,6 +29,7 @@ import (
 	"dems/node/internal/state"
 	"dems/node/internal/stopwatch"
 	"dems/node/internal/votes"
+	"dems/node/offline"
 	"dems/node/repair"
 	"dems/node/storage"
 )
@@ -67,9 +68,9 @@ func (n *Node) assemble() error {
 	n.assembleReadChecks(reader)
 
 	*self = managed{
-		Peer: n.calls, Witness: n.calls, backup: n.folder.Marker.Backup, state: n.state, phase: n.phase, raft: n.raft,
+		Peer: n.calls, backup: n.folder.Marker.Backup, state: n.state, phase: n.phase, raft: n.raft,
 		step: n.changer.Step, handOver: n.followers.HandOver, checkBackup: n.monitor.CheckBackup,
-		beforeEmptying: n.guard.BeforeEmptying, Auditor: n.calls,
+		beforeEmptying: n.guard.BeforeEmptying,
 	}
 	return nil
 }
@@ -88,6 +89,8 @@ func (n *Node) openState(self repair.Node) (err error) {
 	n.judge = stopwatch.New(stopwatch.Config{
 		Self: config.ID, Tolerance: config.PauseTolerance, Logger: config.Logger, Work: phase.Work, Raft: n.raft,
 		Clock: n.clock, Peers: n.peers, State: n.state, IsReady: phase.Ready.Load, Lies: config.Complains,
+		// n.founders is created later, but before the judge runs.
+		AwaitFounders: func(ctx context.Context, kind cluster.EntryKind) error { return n.founders.Await(ctx, kind) },
 	})
 	n.manager = repair.New(repair.Config{
 		ID: config.ID, Incarnation: node.Number, Node: self, Directory: n.peers, Logger: config.Logger,
@@ -161,11 +164,17 @@ func (n *Node) openState(self repair.Node) (err error) {
 // assembleOrdering creates the components that admit entries to the Raft log, and so put them in order. They include
 // n.founders, which tracks whether the initial nodes ("founders") of a new cluster have all registered.
 func (n *Node) assembleOrdering() *ordering.Orderer {
+	n.floor = &membership.Floor{
+		OlderPeers: n.config.olderPeers(), Backup: n.folder.Marker.Backup, Logger: n.config.Logger, Now: n.clock.Now,
+		Peers: n.peers, State: n.state,
+	}
 	n.founders = &membership.Founders{
 		Flags: n.config.flags(), Backup: n.folder.Marker.Backup, Logger: n.config.Logger, Phase: n.phase, Raft: n.raft,
-		State: n.state,
+		State: n.state, Floor: n.floor,
 	}
-	n.timekeeper = &ordering.Timekeeper{Raft: n.raft, Clock: n.clock, State: n.state, Before: n.config.Proposing}
+	n.timekeeper = &ordering.Timekeeper{
+		Raft: n.raft, Clock: n.clock, State: n.state, Before: n.config.Proposing, AwaitFounders: n.founders.Await,
+	}
 	return &ordering.Orderer{
 		Raft: n.raft, Clock: n.clock, Time: n.timekeeper, Peers: n.peers, State: n.state,
 		AwaitFounders: n.founders.Await, MissesIndex: n.judge.TimeLeaderIndex,
@@ -189,7 +198,7 @@ func (n *Node) assembleChanges(orderer *ordering.Orderer) {
 		Flags: n.config.flags(), Logger: n.config.Logger, Turn: changes.NewTurn(), Folder: n.folder, Raft: n.raft,
 		Clock: n.clock, State: n.state, Peers: n.peers, Log: orderer, Manager: n.manager,
 		AwaitFounders: n.founders.Await, CheckWithout: n.followers.CheckWithout,
-		Zones: &changes.Zones{Database: n.config.LoadZone, Peer: n.peers.Server, Voters: n.state.Voters},
+		Zones: &changes.Zones{Database: n.config.LoadZone, Peer: n.peers.Peer, Voters: n.state.Voters},
 	}
 }
 
@@ -279,6 +288,7 @@ func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver,
 		Authority: authority, Faults: n.applier.Faults, Raft: n.raft, Peers: n.peers, ReplaceFor: n.changer.ReplaceFor,
 		Deletion: n.folder.Deletion, Judge: n.judge, FindSuccessor: n.followers.FindSuccessorOf,
 	}
+	n.gateCalls = n.gate
 	n.gate.RememberFrontEnds(config.DataDir, config.Logger)
 }
 
@@ -292,7 +302,7 @@ func (n *Node) assembleReadChecks(reader *reads.Server) {
 		if id == n.config.ID {
 			return n.gate.Sampler
 		}
-		return n.peers.Server(id)
+		return n.peers.Peer(id)
 	}
 	n.gate.Checker = &readcheck.Checker{
 		Self: n.config.ID, Logger: n.config.Logger, State: n.state, Voter: voter, MayAnswer: reader.MayAnswer,

@@ -13,7 +13,6 @@ import (
 	"dems"
 	"dems/access"
 	"dems/cluster"
-	"dems/internal/stored/logfile"
 	"dems/node"
 	"dems/test/testcluster"
 )
@@ -83,7 +82,7 @@ func TestNodesCheckTokens(t *testing.T) {
 				return c.Replica("n1").Backup(ctx, 0, func(cluster.BackupPart) error { return nil })
 			},
 			"Entries": func(ctx context.Context) error {
-				_, err := c.Replica("n1").Entries(ctx, logfile.Request{Last: 1})
+				_, err := c.Replica("n1").Entries(ctx, cluster.EntriesRequest{Last: 1})
 				return err
 			},
 			"revocation": func(ctx context.Context) error { return revoke(ctx, "auditor/nobody") },

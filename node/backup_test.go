@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dems"
 	"dems/backup"
 	"dems/cluster"
 	"dems/node"
@@ -38,16 +39,21 @@ func takeBackup(t *testing.T, from *testcluster.Cluster, id cluster.NodeID, minI
 	return saved, data.Bytes()
 }
 
-// TestAllNodesGiveTheSameBackup takes a backup of the same state of level 1 from every node.
+// TestAllNodesGiveTheSameBackup takes a backup of the same state of level 1 from every node, before the raise.
 func TestAllNodesGiveTheSameBackup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		atLevel1 := func(config *node.Config) { config.Level = cluster.Level1 }
-		c := testcluster.Start(t, testcluster.Config{Change: atLevel1})
-		c.OpenSession(session)
+		c := testcluster.New(t, testcluster.Config{Change: new(testcluster.RaiseGate).Configure})
+		old := c.OldData(cluster.Level1)
 		for number := range 20 {
-			c.Propose(batch(number+1, append(bookings(number, 50), addEvent("MTL", 400), addEvent("TOR", 7))...))
+			for _, command := range append([]dems.Command{addEvent("MTL", 400), addEvent("TOR", 7)}, bookings(number, 10)...) {
+				old.Do(command)
+			}
 		}
+		old.Write()
+		c.StartAll()
+		time.Sleep(time.Second) // the nodes apply the log
+
 		taken := make(map[cluster.NodeID][]byte)
 		var first cluster.BackupID
 		c.Eventually("backups of one index", func(context.Context) error { // nodes may still be registering

@@ -8,7 +8,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/peer/replica"
+	"dems/internal/lineage"
+	"dems/internal/stored/logfile"
 	"dems/node/internal/faults"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/votes"
@@ -33,6 +34,16 @@ type calls struct {
 	offsetsCall
 }
 
+// gateCalls are the calls that only the gate implements, because they depend on who calls.
+type gateCalls interface {
+	cluster.LeaderJudge
+	cluster.ReadChecker
+	cluster.StateSaver
+	lineage.Peer
+	logfile.Source
+	Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bulletin, error)
+}
+
 type (
 	// orderCalls concern the order of the Raft log, and have nothing to do with the orders of customers.
 	orderCalls interface {
@@ -41,7 +52,7 @@ type (
 	}
 	readCalls interface {
 		cluster.FeedSource
-		replica.ResultsAwaiter
+		AwaitResults(ctx context.Context, session, batch uint64) (cluster.BatchReply, error)
 		Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error)
 		Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error
 		Results(ctx context.Context, session, batch uint64) (cluster.BatchReply, error)
@@ -65,9 +76,9 @@ type (
 		Status(ctx context.Context) (cluster.NodeStatus, error)
 	}
 	healthCall     interface{ cluster.HealthReporter } // the node's problems
-	auditCall      interface{ replica.Auditor }        // whether its state has passed the last audit
-	witnessCall    interface{ replica.Witness }        // which commands have failed on the node
-	offsetsCall    interface{ replica.Atlas }          // the UTC offsets in the node's time zone database
+	auditCall      interface{ cluster.Auditor }        // whether its state has passed the last audit
+	witnessCall    interface{ cluster.Testifier }      // which commands have failed on the node
+	offsetsCall    interface{ cluster.Atlas }          // the UTC offsets in the node's time zone database
 	complaintCalls interface {
 		Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error)
 		Report(ctx context.Context, report cluster.Report) error

@@ -480,7 +480,7 @@ func TestRegistry(t *testing.T) {
 			}
 			return nil
 		})
-		const nodeMetrics = 20 // the names that metrics.go registers
+		const nodeMetrics = 19 // the names that metrics.go registers
 		families, err := metrics.Gather()
 		if err != nil || len(families) != nodeMetrics {
 			t.Fatalf("%d metrics, %v", len(families), err)

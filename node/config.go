@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"dems"
 	"dems/access"
 	"dems/cluster"
-	"dems/internal/feature"
 	"dems/internal/stored/startcheck"
 	"dems/node/election"
 	"dems/node/internal/directory"
@@ -33,6 +31,7 @@ type Config struct {
 	Peers  map[cluster.NodeID]string
 	Cities dems.Cities // for bootstrapping a cluster; must be the same on all initial nodes
 	// Level is the highest feature level at which this node allows a new cluster to start. Default: cluster.MaxLevel.
+	// A lower level than cluster.Floor counts as cluster.Floor.
 	Level cluster.Level
 	// MembersFile is the path of a file in which the node records the members of its cluster. It must be outside
 	// DataDir: if the data is lost, the file stops the node from bootstrapping an empty cluster. Default: none.
@@ -45,11 +44,11 @@ type Config struct {
 
 	election.Settings
 
-	// CityLogBytes limits the size of each city's log files from feature level 2, where they are generated from the
-	// history. Default, also for 0: 1 GiB.
+	// CityLogBytes limits the size of each city's log files, which are generated from the history.
+	// Default, also for 0: 1 GiB.
 	CityLogBytes int64
-	// NoCityLogs stops the node from writing city logs, including the logs of reads. Existing files are left alone. At
-	// level 1 the city logs are replicated data, so the node still writes them.
+	// NoCityLogs stops the node from writing city logs, including the logs of reads. Existing files are left alone. The
+	// records of level 1 are replicated data, so the node still stores those.
 	NoCityLogs bool
 
 	// Verifier checks the tokens of people who administer the cluster. The caller must run it. Danger: if it is nil, no
@@ -153,15 +152,13 @@ func (c *Config) Validate() error {
 	case len(c.Cities) == 0 || len(c.Cities) > dems.MaxCities:
 		return fmt.Errorf("%d cities: there must be 1 to %d", len(c.Cities), dems.MaxCities)
 	case c.Level > cluster.MaxLevel:
-		return fmt.Errorf("level %d: this version supports feature levels 1 to %d", c.Level, cluster.MaxLevel)
+		return fmt.Errorf("level %d: this version supports feature levels up to %d", c.Level, cluster.MaxLevel)
 	case c.Endpoint == nil:
 		return errors.New("an endpoint is needed")
 	case len(c.Version) > cluster.MaxNameBytes:
 		return fmt.Errorf("the version has at most %d bytes", cluster.MaxNameBytes)
 	case c.CityLogBytes != 0 && c.CityLogBytes < MinCityLogBytes:
 		return fmt.Errorf("a city log needs at least %d bytes", MinCityLogBytes)
-	case c.NoCityLogs && !feature.Has(cmp.Or(c.Level, cluster.MaxLevel), feature.History):
-		return errors.New("at level 1 the city logs are replicated data, so a node cannot run without them")
 	case c.AuditInterval <= 0:
 		return errors.New("every timeout and interval must be positive")
 	case min(c.MaxProposals, c.MaxQueries) <= 0:

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,7 +9,6 @@ import (
 	"testing/synctest"
 
 	"dems/cluster"
-	"dems/node"
 	"dems/test/testcluster"
 )
 
@@ -26,30 +26,25 @@ func expectFull(t *testing.T, member *testcluster.Member, what string) {
 	}
 }
 
-// TestDiskFullOfCityLog makes every write to one city log of level 1 fail as on a full disk.
+// TestDiskFullOfCityLog makes every write to one city log of level 1 fail as on a full disk, while n1 replays its log.
 func TestDiskFullOfCityLog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := testcluster.New(t, testcluster.Config{Change: func(config *node.Config) { config.Level = cluster.Level1 }})
+		c := testcluster.New(t, testcluster.Config{})
+		old := c.OldData(cluster.Level1)
+		old.Do(addEvent("MTL", 10))
+		old.Write()
 		path := filepath.Join(c.Dir("n1"), "logs", "MTL.log")
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Symlink("/dev/full", path); err != nil {
+		if err := errors.Join(os.Remove(path), os.Symlink("/dev/full", path)); err != nil {
 			t.Fatal(err)
 		}
 		for _, id := range c.IDs() {
 			c.StartNode(id)
 		}
-		for _, id := range c.IDs() {
-			c.WaitReady(id)
-		}
-		full := c.Node("n1")
-		c.OpenSession(session)
-		c.Propose(batch(1, addEvent("MTL", 10)))
-		expectFull(t, full, "city log")
+		expectFull(t, c.Node("n1"), "city log")
 		_ = c.DropNode("n1") // expectFull has checked its error
-		c.Propose(batch(2, book("MTL", 1)))
+		c.OpenSession(session)
+		c.Propose(batch(1, book("MTL", 1)))
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
 		}

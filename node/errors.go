@@ -20,6 +20,10 @@ var (
 	// ErrLostData means that the cluster knows this node as a member, but the node has lost its data.
 	ErrLostData = membership.ErrLostData
 
+	// ErrOlderPeer is returned by Open and Run when the cluster is below cluster.Floor, and another node runs an older
+	// version.
+	ErrOlderPeer = membership.ErrOlderPeer
+
 	// ErrBug is returned by Run when applying an entry has failed, or when a goroutine hangs while it holds the state's
 	// lock. The node may have left goroutines and open files behind, so the process must exit.
 	//

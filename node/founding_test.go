@@ -200,7 +200,7 @@ func TestInterruptedFounding(t *testing.T) {
 }
 
 // TestClusterThatServedWithoutAFounder starts with a log from version 0.1.0, of a cluster whose third node never
-// started. The cluster keeps serving, and that node can still join.
+// started. The cluster raises itself and keeps serving. It then has an ID, so that node joins through a replacement.
 func TestClusterThatServedWithoutAFounder(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -212,7 +212,13 @@ func TestClusterThatServedWithoutAFounder(t *testing.T) {
 		}
 		c.Propose(batch(1, addEvent("MTL", 10), book("MTL", 1)))
 
+		if err := c.StartNode("n3").Err(); !errors.Is(err, node.ErrLostData) {
+			t.Fatal(err)
+		}
+		_ = c.DropNode("n3") // its error was checked
+		c.Eventually("n3 is replaced", requestReplacement(c, "n3"))
 		c.StartNode("n3")
+		time.Sleep(15 * time.Second) // enough for the replacement
 		waitRegistered(c, "n3")
 		c.KillNode("n1") // a majority now needs n3
 		expectStillBooked(t, c, 2)

@@ -22,7 +22,7 @@ type guarded struct {
 func (g guarded) Voters() quorum.Voters               { return g.state.Voters() }
 func (g guarded) Leader() cluster.NodeID              { return g.raft.Member().Leader() }
 func (g guarded) Term() uint64                        { return g.raft.Member().Term() }
-func (g guarded) Peer(id cluster.NodeID) lineage.Peer { return g.peers.Server(id) }
+func (g guarded) Peer(id cluster.NodeID) lineage.Peer { return g.peers.LineagePeer(id) }
 
 // IsConfirmed reports whether a majority of the voters had the same state as this node has now, at the same index.
 func (g guarded) IsConfirmed(ctx context.Context) bool { return g.state.IsConfirmed(ctx, g.peers) }

@@ -6,7 +6,6 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/peer/replica"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/state"
 	"dems/node/repair"
@@ -15,9 +14,7 @@ import (
 
 // managed implements repair.Node. It gives the repair.Manager what it needs from the node's other components.
 type managed struct {
-	repair.Peer     // the node's own status, votes and proposals
-	replica.Witness // reports which commands have hit a bug on the node
-	replica.Auditor
+	repair.Peer // the node's own status, health, votes and proposals
 
 	backup cluster.BackupID // the backup that the cluster was restored from, if any
 	state  *state.State

@@ -74,10 +74,8 @@ func (n *Node) registerMetrics() error {
 		func() float64 { return float64(n.raft.Member().Calls()) })
 	gauge("queries_waiting", "Number of read requests from front ends that the node is currently "+
 		"handling.", nil, func() float64 { return float64(len(n.queries)) })
-	recentBytes := func() float64 { return float64(n.applier.Recent.Size()) }
 	gauge("recent_votes_bytes", "Size of the results of recent Raft log entries, which the node keeps in "+
-		"memory.", nil, recentBytes)
-	gauge("ring_bytes", "An older name for dems_node_recent_votes_bytes, kept for existing dashboards.", nil, recentBytes)
+		"memory.", nil, func() float64 { return float64(n.applier.Recent.Size()) })
 	m.addHistoryMetrics(n.archive, gauge)
 	m.MustRegister(cityLogSizes(n.state.Cities, n.archive.CityLogSize))
 	ofFrontEnds := []cluster.ProblemCode{cluster.Unreachable, cluster.CutOff, cluster.CannotLead, cluster.Deposed}

@@ -10,8 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// TestFormerMetricName checks that a renamed metric is still reported under its old name, with the same value.
-func TestFormerMetricName(t *testing.T) {
+func TestMetricOfRecentVotes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		metrics := prometheus.NewRegistry()
@@ -34,9 +33,8 @@ func TestFormerMetricName(t *testing.T) {
 			values[family.GetName()] = family.GetMetric()[0].GetGauge().GetValue()
 		}
 
-		former, successor := values["dems_node_ring_bytes"], values["dems_node_recent_votes_bytes"]
-		if former == 0 || former != successor {
-			t.Errorf("the former name has %v, its successor %v", former, successor)
+		if values["dems_node_recent_votes_bytes"] == 0 {
+			t.Error("the node reports no recent results")
 		}
 	})
 }

@@ -31,13 +31,15 @@ import (
 	"dems/node/internal/stopwatch"
 	"dems/node/repair"
 	"dems/node/storage"
+	"dems/transport"
 )
 
-// Node is one replica. It implements cluster.Replica for callers in the same process. Their calls bypass the gate, the
-// component that checks calls from other servers, so they aren't affected by faults that a failure drill injects there.
-// Its methods are safe for concurrent use.
+// Node is one replica. It implements cluster.Replica for callers in the same process. Except for gateCalls, their calls
+// bypass the gate, the component that checks calls from other servers, so they aren't affected by faults that a failure
+// drill injects there. Its methods are safe for concurrent use.
 type Node struct {
 	calls
+	gateCalls
 
 	config  *Config
 	metrics *metrics
@@ -63,6 +65,7 @@ type Node struct {
 	gate       *gate.Gate           // checks the calls of other servers
 	joiner     *membership.Joiner   // bootstraps or joins the cluster
 	founders   *membership.Founders // tracks whether all initial nodes of a new cluster have registered
+	floor      *membership.Floor    // guards the raise of an older cluster
 	monitor    *membership.Monitor  // looks for the cluster while the node has no leader
 	split      *membership.Split    // detects a second cluster that sells the same seats
 	followers  *handover.Followers  // transfers leadership
@@ -79,10 +82,14 @@ type Node struct {
 	closeErr          error
 }
 
-var _ cluster.Replica = (*Node)(nil)
+var _ transport.Handler = (*Node)(nil)
 
 func (c *Config) storageConfig() storage.Config {
 	return storage.Config{Dir: c.DataDir, ID: c.ID, Cities: c.Cities, Logger: c.Logger, Founders: len(c.Peers)}
+}
+
+func (c *Config) olderPeers() membership.OlderPeers {
+	return membership.OlderPeers{Flags: c.flags(), Version: c.Version, Endpoint: c.Endpoint}
 }
 
 // Replaced is returned by Run when this incarnation was removed from the cluster. It holds the proof of the removal.
@@ -108,6 +115,9 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	config.Peers = maps.Clone(config.Peers)
 	if config.Now == nil {
 		config.Now = time.Now
+	}
+	if err := config.olderPeers().CheckBeforeOpening(ctx, config.DataDir); err != nil {
+		return nil, err
 	}
 
 	phase, measured := lifecycle.NewPhase(), newMetrics()

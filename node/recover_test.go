@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"bytes"
+	"dems"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +17,7 @@ import (
 
 	"dems/backup"
 	"dems/cluster"
-	"dems/node"
+	"dems/node/offline"
 	"dems/node/storage"
 	"dems/test/testcluster"
 )
@@ -43,11 +44,11 @@ func folderState(t *testing.T, dir string) map[string]string {
 }
 
 // recoverUnchanged calls Recover, and checks that the directory stays as it is.
-func recoverUnchanged(t *testing.T, dir string) (node.Recovered, []byte, error) {
+func recoverUnchanged(t *testing.T, dir string) (offline.Recovered, []byte, error) {
 	t.Helper()
 	before := folderState(t, dir)
 	var data bytes.Buffer
-	recovered, err := node.Recover(t.Context(), dir, &data)
+	recovered, err := offline.Recover(t.Context(), dir, 0, &data)
 	if !maps.Equal(before, folderState(t, dir)) {
 		t.Errorf("%s was changed", dir)
 	}
@@ -82,7 +83,7 @@ func TestRecoverGivesTheClustersBackup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		old, last, _, _ := startUsedCluster(t)
-		if _, err := node.Recover(t.Context(), old.Dir("n2"), io.Discard); !errors.Is(err, storage.ErrInUse) {
+		if _, err := offline.Recover(t.Context(), old.Dir("n2"), 0, io.Discard); !errors.Is(err, storage.ErrInUse) {
 			t.Errorf("a running node: %v", err)
 		}
 		// Before its replacement, n2 had an event in each of three cities, 200 bookings in Montreal and one in Toronto.
@@ -128,23 +129,23 @@ func TestRecoverWithoutMarkerReportsNoLoss(t *testing.T) {
 func survivorFolder(t *testing.T) (dir string, want []byte) {
 	dir = t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		compact := func(config *node.Config) { config.TrailingLogs, config.Level = 1, cluster.Level1 }
-		c := testcluster.Start(t, testcluster.Config{Nodes: 1, Change: compact})
-		c.OpenSession(session)
-		for number := 1; number <= 10; number++ {
-			c.Propose(batch(number, addEvent("MTL", 500), book("MTL", number)))
-			if number < 9 { // only the last two batches are followed by snapshots
-				continue
-			}
-			if err := c.Node("n1").Raft().Snapshot().Error(); err != nil {
-				t.Fatal(err)
-			}
+		c := testcluster.New(t, testcluster.Config{Nodes: 1})
+		old := c.OldData(cluster.Level1)
+		old.Do(addEvent("MTL", 500))
+		for number := 1; number <= 9; number++ {
+			old.Do(book("MTL", number))
 		}
+		old.Compact()
+		old.Do(book("MTL", 10))
+		old.Snapshot()
 
 		keyed := book("MTL", 77)
 		keyed.Key = "in-the-tail" // a text that tests can find in raft.db, to damage this entry
-		c.Propose(batch(11, addEvent("TOR", 5), book("TOR", 1), keyed))
-		want = expectOwnBackups(t, c)
+		for _, command := range []dems.Command{addEvent("TOR", 5), book("TOR", 1), keyed} {
+			old.Do(command)
+		}
+		old.Write()
+		want = old.Backup()
 		if err := os.CopyFS(dir, os.DirFS(c.Dir("n1"))); err != nil {
 			t.Fatal(err)
 		}

@@ -23,24 +23,24 @@ type replacedCluster struct {
 	shortOf atomic.Value // what n2 is short of
 }
 
+// replaceN2 starts a cluster that began at level 1, and has n2 replaced. failpoint, if not nil, is called at each step of
+// a replacement.
 func replaceN2(t *testing.T, failpoint func(step string)) *replacedCluster {
-	return replaceN2AtLevel(t, cluster.MaxLevel, failpoint)
-}
-
-// replaceN2AtLevel starts a cluster at level, and has n2 replaced. failpoint, if not nil, is called at each step of a
-// replacement.
-func replaceN2AtLevel(t *testing.T, level cluster.Level, failpoint func(step string)) *replacedCluster {
 	f := &replacedCluster{t: t}
 	f.shortOf.Store("")
-	f.Cluster = testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
-		config.Level, config.Failpoint = level, failpoint
+	f.Cluster = testcluster.New(t, testcluster.Config{Change: func(config *node.Config) {
+		config.Failpoint = failpoint
 		if config.ID == "n2" {
 			config.ShortOf = func() string { return f.shortOf.Load().(string) }
 		}
 	}})
 
+	old := f.OldData(cluster.Level1)
+	old.Do(addEvent("MTL", 5))
+	old.Write()
+	f.StartAll()
 	f.OpenSession(session)
-	f.Propose(batch(1, addEvent("MTL", 5), book("MTL", 1)))
+	f.Propose(batch(1, book("MTL", 1)))
 	f.WaitEqual()
 	f.Eventually("n2 is replaced", requestReplacement(f.Cluster, "n2"))
 	f.expect(isKept, "after the replacement")
@@ -135,13 +135,13 @@ func TestFormerDataWaitsForAMajority(t *testing.T) {
 	})
 }
 
-// TestFormerDataWaitsForCityLogs damages a city log on every node, so the former data has the only intact copy.
+// TestFormerDataWaitsForCityLogs damages a city log of level 1 on every node, so the former data has the only intact copy.
 func TestFormerDataWaitsForCityLogs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := replaceN2AtLevel(t, cluster.Level1, nil)
+		f := replaceN2(t, nil)
 		for _, id := range f.IDs() {
-			file, err := os.OpenFile(filepath.Join(f.Dir(id), storage.CityLogFolder, "MTL.log"), os.O_WRONLY, 0)
+			file, err := os.OpenFile(filepath.Join(f.Dir(id), storage.Level1Folder, "MTL.log"), os.O_WRONLY, 0)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -47,7 +47,7 @@ func losePower(t *testing.T, random *rand.Rand, dir string) {
 			t.Fatal(err)
 		}
 
-		durable := durableBytes(t, path, records)
+		durable := bytes.IndexByte(records, '\n') + 1 // only the first line is synced
 		cut := durable + random.IntN(len(records)-durable+1)
 		zeros := random.IntN(2) * random.IntN(4096) // none in half of the cases, and otherwise up to a disk block
 		torn := append(records[:cut:cut], make([]byte, zeros)...)
@@ -57,36 +57,20 @@ func losePower(t *testing.T, random *rand.Rand, dir string) {
 	}
 }
 
-// durableBytes returns how much of a city log is durable: at level 1 what its index counts, and later
-// its first line.
-func durableBytes(t *testing.T, path string, records []byte) int {
-	t.Helper()
-	index, err := os.ReadFile(strings.TrimSuffix(path, "log") + "index")
-	if err != nil {
-		return bytes.IndexByte(records, '\n') + 1
-	}
-
-	// The index has a header, and then one line for each checkpoint, whose third field is an offset in the log.
-	lines := strings.Split(strings.TrimSpace(string(index)), "\n")
-	if len(lines) == 1 {
-		return 0
-	}
-	durable, err := strconv.Atoi(strings.Fields(lines[len(lines)-1])[2])
-	if err != nil {
-		t.Fatal(err)
-	}
-	return durable
-}
-
-// atEachLevel runs test in virtual time, once with a new cluster at each feature level.
-func atEachLevel(t *testing.T, change func(*node.Config), test func(*testing.T, *testcluster.Cluster)) {
-	for level := cluster.Level1; level <= cluster.MaxLevel; level++ {
-		t.Run(fmt.Sprintf("level %d", level), func(t *testing.T) {
+// withEachPast runs test in virtual time, once with a new cluster, and once with one that has records from level 1.
+func withEachPast(t *testing.T, change func(*node.Config), test func(*testing.T, *testcluster.Cluster)) {
+	for name, isOld := range map[string]bool{"new": false, "from level 1": true} {
+		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				test(t, testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
-					change(config)
-					config.Level = level
-				}}))
+				c := testcluster.New(t, testcluster.Config{Change: change})
+				if isOld {
+					old := c.OldData(cluster.Level1)
+					old.Do(addEvent("MTL", 1))
+					old.Do(addEvent("TOR", 1))
+					old.Write()
+				}
+				c.StartAll()
+				test(t, c)
 			})
 		})
 	}
@@ -97,7 +81,7 @@ func atEachLevel(t *testing.T, change func(*node.Config), test func(*testing.T, 
 // equal.
 func TestCrashesLoseNothing(t *testing.T) {
 	t.Parallel()
-	atEachLevel(t, snapshotsOften, func(t *testing.T, c *testcluster.Cluster) {
+	withEachPast(t, snapshotsOften, func(t *testing.T, c *testcluster.Cluster) {
 		random := rand.New(rand.NewPCG(5, 6))
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 10_000)))
@@ -141,7 +125,7 @@ func TestCrashesLoseNothing(t *testing.T) {
 // leader's snapshot, and the older records of the city logs from its peers.
 func TestReturningNodeInstallsSnapshot(t *testing.T) {
 	t.Parallel()
-	atEachLevel(t, snapshotsOften, func(t *testing.T, c *testcluster.Cluster) {
+	withEachPast(t, snapshotsOften, func(t *testing.T, c *testcluster.Cluster) {
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 10_000)))
 		c.WaitEqual()

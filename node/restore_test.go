@@ -18,6 +18,7 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/node"
+	"dems/node/offline"
 	"dems/test/testcluster"
 
 	"github.com/hashicorp/raft"
@@ -57,11 +58,11 @@ func newRestoredCluster(t *testing.T, data []byte, config testcluster.Config) *t
 
 func restore(t *testing.T, data []byte, dir string) backup.Head {
 	t.Helper()
-	got, err := node.Restore(t.Context(), backupFile(t, data), nil, dir)
+	got, err := offline.Restore(t.Context(), backupFile(t, data), nil, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return got
+	return got.Head
 }
 
 // startAll starts all nodes and waits until they can be used.
@@ -471,7 +472,7 @@ func TestRestoreRefusesDamage(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "n1")
 		refuse := func(what string, at int, damaged []byte) {
 			t.Helper()
-			if _, err := node.Restore(t.Context(), bytes.NewReader(damaged), nil, dir); !errors.Is(err, backup.ErrDamaged) {
+			if _, err := offline.Restore(t.Context(), bytes.NewReader(damaged), nil, dir); !errors.Is(err, backup.ErrDamaged) {
 				t.Fatalf("%s at byte %d of %d: %v", what, at, len(data), err)
 			}
 			if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
@@ -487,12 +488,12 @@ func TestRestoreRefusesDamage(t *testing.T) {
 		refuse("cut", len(data)-1, data[:len(data)-1])
 		refuse("longer", len(data), append(slices.Clone(data), 0))
 		fewer := dems.DefaultCities()[:2]
-		if _, err := node.Restore(t.Context(), backupFile(t, data), fewer, dir); err == nil || !strings.Contains(err.Error(), "a restore cannot change the cities") {
+		if _, err := offline.Restore(t.Context(), backupFile(t, data), fewer, dir); err == nil || !strings.Contains(err.Error(), "a restore cannot change the cities") {
 			t.Errorf("for other cities: %v", err)
 		}
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := node.Restore(ended, backupFile(t, data), nil, dir); !errors.Is(err, context.Canceled) {
+		if _, err := offline.Restore(ended, backupFile(t, data), nil, dir); !errors.Is(err, context.Canceled) {
 			t.Errorf("interrupted: %v", err)
 		}
 		if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
@@ -528,7 +529,7 @@ func TestBackupThatChangesWhileItIsRestored(t *testing.T) {
 		damaged[len(damaged)-100] ^= 1 // near the end, when most of the directory has been written
 		for name, second := range map[string][]byte{"another": other, "damaged": damaged, "cut": data[:len(data)/2]} {
 			dir := t.TempDir()
-			if _, err := node.Restore(t.Context(), &changingBackup{Reader: bytes.NewReader(data), second: second}, nil, dir); !errors.Is(err, backup.ErrDamaged) {
+			if _, err := offline.Restore(t.Context(), &changingBackup{Reader: bytes.NewReader(data), second: second}, nil, dir); !errors.Is(err, backup.ErrDamaged) {
 				t.Errorf("%s: %v", name, err)
 			}
 			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {

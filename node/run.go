@@ -78,7 +78,7 @@ func (n *Node) run(ctx context.Context) error {
 	background.Go(func() { n.watch.Run(n.phase.Work) })
 	background.Go(func() { n.restart.Run(n.phase.Work) })
 	background.Go(func() { n.watchTwin(guard) })
-	n.config.Endpoint.Serve(n.gate.Open(n.phase.Work))
+	n.config.Endpoint.ServeGate(n.gate.Open(n.phase.Work))
 	if err := n.start(&background); err != nil && n.phase.Work.Err() == nil {
 		n.phase.Fail(err)
 	}
@@ -199,11 +199,13 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	// Expire deletes the data of the node's previous incarnation once it is no longer needed.
 	background.Go(func() { n.former.Expire(n.phase.Work) })
 	// Keep looks for the cluster while there is no leader, and WatchCallers warns if the peers cannot reach this node.
-	// split looks for a second cluster that sells the same seats. Finish completes the bootstrapping of a new cluster.
+	// split looks for a second cluster that sells the same seats.
 	background.Go(func() { n.monitor.KeepInTouch(n.phase.Work) })
 	background.Go(func() { n.monitor.WatchCallers(n.phase.Work) })
 	background.Go(func() { n.split.Watch(n.phase.Work) })
-	background.Go(func() { n.founders.Finish(n.phase.Work, n.changer.Order) })
+	// Finish sets the feature level of a new, restored or older cluster, and WatchPeers guards the latter.
+	background.Go(func() { n.failOn(n.founders.Finish(n.phase.Work, n.changer.Order)) })
+	background.Go(func() { n.failOn(n.floor.WatchPeers(n.phase.Work)) })
 	// Relieve may transfer leadership if this node's disk is much slower than another voter's.
 	background.Go(func() { n.followers.Relieve(n.phase.Work, n.config.Logger) })
 	// Survey compares the voters' clocks. On the leader, the next two update the state's time and UTC offsets.
@@ -212,12 +214,15 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.changer.KeepOffsets(n.phase.Work) })
 	// CatchUp marks the node as ready. If the log has lost entries that the node had applied, it waits for those too.
 	background.Go(func() { n.joiner.CatchUp(n.phase.Work, max(goal, n.applier.Committed.Lost().Last)) })
-	background.Go(func() {
-		if err := n.joiner.Register(n.phase.Work); err != nil {
-			n.phase.Fail(err)
-		}
-	})
+	background.Go(func() { n.failOn(n.joiner.Register(n.phase.Work)) })
 	return nil
+}
+
+// failOn stops the node unless err is nil.
+func (n *Node) failOn(err error) {
+	if err != nil {
+		n.phase.Fail(err)
+	}
 }
 
 // startRaft starts this node's member of the Raft cluster.

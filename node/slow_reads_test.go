@@ -11,7 +11,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/test/faultnet"
 	"dems/test/testcluster"
@@ -66,15 +65,15 @@ func TestLateNodeIsReplacedOnlyIfItsReadsAreWrong(t *testing.T) {
 				if c.WaitLeader() == late {
 					late = "n2"
 				}
-				var wrongIn replica.ReadKind
+				var wrongIn cluster.ReadKind
 				switch {
 				case !test.isWrong:
 				case test.isFeed:
-					wrongIn = replica.HistoryRead
+					wrongIn = cluster.HistoryRead
 				case test.isExport:
-					wrongIn = replica.ExportRead
+					wrongIn = cluster.ExportRead
 				default:
-					wrongIn = replica.QueryRead
+					wrongIn = cluster.QueryRead
 				}
 				first := c.Node(late).Node
 				c.Node(late).Serve(first.LateReader(test.delay, wrongIn))

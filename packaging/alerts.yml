@@ -62,7 +62,7 @@ groups:
         annotations:
           summary: "Requests to {{ $labels.instance }} keep failing."
 
-      # The exception is for nodes such as a new one that is catching up. Front ends before 0.8.0 lack that metric.
+      # The exception is for nodes such as a new one that is catching up.
       - alert: DemsNodeNotHealthy
         expr: >-
           min without (instance) (dems_frontend_node_healthy) == 0

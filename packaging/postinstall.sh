@@ -14,9 +14,26 @@ if [ ! -e $record ] && has_served; then
 	install -o dems -g dems -m 0644 /dev/null $record
 fi
 
+# The format number in node.json is the feature level of the data. This version runs beside older ones only from $floor on.
+floor=10
+level=$(sed -n 's/^ *"format": \([0-9]*\).*/\1/p' /var/lib/dems/node.json 2>/dev/null || true)
+is_below_floor() { [ "${level:-$floor}" -lt $floor ]; }
+if is_below_floor; then
+	cat <<END
+This server's data is at feature level $level. The new version raises it to level $floor when it starts. This cannot be undone.
+If you have several servers, do not restart one at a time: stop all servers, install this version on each, and then start them again.
+First, on every server:
+  systemctl stop dems-node dems-frontend
+Then, on every server:
+  systemctl start dems-node dems-frontend
+  systemctl try-restart dems-relay dems-mirror dems-backup-log
+See /usr/share/doc/dems/docs/operating/upgrade.md.
+END
+fi
+
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	if systemctl --quiet is-active dems-node dems-frontend dems-relay dems-mirror dems-backup-log; then
+	if ! is_below_floor && systemctl --quiet is-active dems-node dems-frontend dems-relay dems-mirror dems-backup-log; then
 		cat <<END
 DEMS is still running the previous version. To start the new one:
   systemctl try-restart dems-node dems-frontend dems-relay dems-mirror dems-backup-log

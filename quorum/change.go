@@ -8,7 +8,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/feature"
 )
 
 // Sighting is the result of the leader's attempt to contact the address in a request to add or move a node.
@@ -24,13 +23,9 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 	switch {
 	case change.Kind == cluster.Raise:
 		return v.checkRaise(cmp.Or(change.Level, cluster.MaxLevel))
-	case !v.Topology.HasID(): // a cluster at level 1 has no topology, and accepts only a raise
-		return UpgradeRequiredFor(change.Kind)
-	case needsCatalogue(change.Kind) && !feature.Has(v.Topology.Level, feature.Catalogue):
-		return UpgradeRequiredFor(change.Kind)
-	case change.Kind == cluster.PutSettings && change.Needs() > v.Topology.Level:
+	case change.Needs() > v.Topology.Level:
 		return cluster.Refusef(dems.UpgradeRequired,
-			"This setting needs feature level %d, but the cluster is at a lower level. Run demsctl cluster "+
+			"This change needs feature level %d, but the cluster is at a lower level. Run demsctl cluster "+
 				"upgrade --yes.", change.Needs())
 	case change.Kind == cluster.TrimHistory, change.Kind == cluster.PutSettings:
 		return cluster.Changed{}
@@ -51,37 +46,6 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 		return unsafe("A cluster can have at most %d cities.", dems.MaxCities)
 	}
 	return cluster.Changed{Created: isNew}
-}
-
-// needsCatalogue reports whether changes of kind need feature.Catalogue, which includes time zones and settings.
-func needsCatalogue(kind cluster.ChangeKind) bool {
-	return kind == cluster.PutZone || kind == cluster.PutSettings
-}
-
-// UpgradeRequired returns the rejection of a change to the nodes or cities of a cluster at feature level 1.
-func UpgradeRequired() cluster.Changed {
-	return cluster.Refusef(dems.UpgradeRequired,
-		"Changing nodes or cities needs feature level 2, but the cluster is at level 1. Run demsctl cluster "+
-			"upgrade --yes.")
-}
-
-// UpgradeRequiredFor returns the rejection of a change whose kind needs a higher feature level than the cluster has.
-func UpgradeRequiredFor(kind cluster.ChangeKind) cluster.Changed {
-	if needsCatalogue(kind) {
-		return cluster.Refusef(dems.UpgradeRequired,
-			"Changing time zones or settings needs feature level 3, but the cluster is at a lower level. Run demsctl "+
-				"cluster upgrade --yes.")
-	}
-	if kind != cluster.TrimHistory {
-		return UpgradeRequired()
-	}
-	return cluster.Refusef(dems.UpgradeRequired,
-		"Trimming the history needs feature level 2, but the cluster is at level 1. Run demsctl cluster upgrade --yes.")
-}
-
-// UpgradeBlocked is RaiseBlocked for cluster.MaxLevel.
-func UpgradeBlocked(reasons ...string) cluster.Changed {
-	return RaiseBlocked(cluster.MaxLevel, reasons...)
 }
 
 // RaiseBlocked returns the rejection of a request to raise the cluster to the level to. Each of reasons describes a
@@ -112,7 +76,7 @@ func (v *View) checkRaise(to cluster.Level) cluster.Changed {
 	if to < v.Topology.Level {
 		return LevelNeverFalls(v.Topology.Level, to)
 	}
-	if v.HasLevel(to) {
+	if to == v.Topology.Level {
 		return cluster.Changed{}
 	}
 
@@ -129,13 +93,11 @@ func (v *View) checkRaise(to cluster.Level) cluster.Changed {
 		// A node that is out of the configuration, such as a quarantined one, does not have to respond.
 		case isMember && !answers:
 			reasons = append(reasons, fmt.Sprintf("node %s does not respond", id))
-		// This may be an initial node that has yet to bootstrap. Once a raise has given the cluster its ID, that node
-		// could no longer do so (see PeerRunning), and would have to be replaced as if it had lost its data.
+		// It may have lost its data, so the cluster is not whole.
 		case isMember && status.Fresh:
 			reasons = append(reasons, fmt.Sprintf("node %s has an empty data directory", id))
 		}
 
-		frontEnds = append(frontEnds, status.Outdated...) // these support only level 1
 		for _, frontEnd := range status.Older {
 			if frontEnd.Level < to {
 				frontEnds = append(frontEnds, frontEnd.Name)
@@ -151,14 +113,6 @@ func (v *View) checkRaise(to cluster.Level) cluster.Changed {
 		return RaiseBlocked(to, reasons...)
 	}
 	return cluster.Changed{}
-}
-
-// HasLevel reports whether raising the cluster to level would change nothing. A restored cluster can be at level but
-// lack a cluster ID. HasLevel is false then, because the raise assigns the ID.
-func (r *Roster) HasLevel(level cluster.Level) bool {
-	lacksID := feature.Has(level, feature.Topology) && !r.Topology.HasID()
-	// A cluster at level 1 has no topology, so its Topology.Level is 0.
-	return level <= max(r.Topology.Level, cluster.Level1) && !lacksID
 }
 
 // checkPutNode checks a request that the node id should have address. That adds the node if it is unknown. Otherwise it

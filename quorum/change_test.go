@@ -25,13 +25,6 @@ func wantRefusal(t *testing.T, name string, got cluster.Changed, code dems.Code,
 	}
 }
 
-// levelOneView returns the view on three nodes at feature level 1, which has no topology.
-func levelOneView(deviations ...string) *View {
-	v := leaderView("1 2 3", deviations...)
-	v.Topology = cluster.Topology{}
-	return v
-}
-
 // viewAt returns the leader's view of three nodes at the given feature level, with a cluster ID.
 func viewAt(level cluster.Level, deviations ...string) *View {
 	v := leaderView("1 2 3", deviations...)
@@ -44,17 +37,17 @@ func TestCheckRaise(t *testing.T) {
 		view    *View
 		refusal string
 	}{
-		"all know the level": {levelOneView(), ""},
+		"all know the level": {viewAt(2), ""},
 		"raised already":     {viewAt(cluster.MaxLevel, "n2 silent"), ""},
-		"an old node":        {levelOneView("n2 old"), `node n2 runs version "0.1.0"`},
-		"two reasons":        {levelOneView("n2 silent", "n3 empty"), "n2 does not respond; node n3 has an empty"},
+		"an old node":        {viewAt(2, "n2 old"), `node n2 runs version "0.1.0"`},
+		"two reasons":        {viewAt(2, "n2 silent", "n3 empty"), "n2 does not respond; node n3 has an empty"},
 		// An expelled node is being replaced, and is no member for the moment. It blocks a raise only if it is known to
 		// be old.
-		"a silent former member": {levelOneView("n3 expelled", "n3 silent"), ""},
-		"an old former member":   {levelOneView("n3 expelled", "n3 old"), "node n3 runs"},
-		"the leader's front end": {levelOneView("n1 serves an old front end"), "front end fe1"},
+		"a silent former member": {viewAt(2, "n3 expelled", "n3 silent"), ""},
+		"an old former member":   {viewAt(2, "n3 expelled", "n3 old"), "node n3 runs"},
+		"the leader's front end": {viewAt(2, "n1 serves an old front end"), "front end fe1"},
 		"a front end is named once": {
-			levelOneView("n2 serves an old front end", "n3 serves an old front end"),
+			viewAt(2, "n2 serves an old front end", "n3 serves an old front end"),
 			": front end fe1 runs an older version.",
 		},
 	} {
@@ -70,11 +63,8 @@ func TestCheckRaiseToALevel(t *testing.T) {
 		v.Statuses["n2"] = status
 		return v
 	}
-	olderNode := func(s *cluster.NodeStatus) { s.MaxLevel, s.Version = cluster.Level2, "0.2.0" }
-	olderFrontEnd := func(s *cluster.NodeStatus) { s.Older = []cluster.FrontEndLevel{{Name: "fe2", Level: cluster.Level2}} }
-	// The cluster has the level but no ID. The raise would assign one, so it is a change, and needs every node.
-	restored := viewAt(cluster.Level3, "n2 silent")
-	restored.Topology.Cluster = cluster.ID{}
+	olderNode := func(s *cluster.NodeStatus) { s.MaxLevel, s.Version = cluster.Level3, "0.3.0" }
+	olderFrontEnd := func(s *cluster.NodeStatus) { s.Older = []cluster.FrontEndLevel{{Name: "fe2", Level: cluster.Level3}} }
 
 	for name, test := range map[string]struct {
 		view    *View
@@ -82,34 +72,23 @@ func TestCheckRaiseToALevel(t *testing.T) {
 		refusal string
 	}{
 		"one step":                       {view: viewAt(2), to: 3},
-		"two steps":                      {view: levelOneView(), to: 3},
+		"two steps":                      {view: viewAt(2), to: 4},
 		"a second raise asks every node": {view: viewAt(2, "n2 silent"), to: 3, refusal: "raised to 3: node n2 does not respond"},
 		"the present level asks nobody":  {view: viewAt(2, "n2 silent"), to: 2},
 		"a lower level":                  {view: viewAt(3), to: 2, refusal: "is at level 3 and cannot be downgraded to level 2"},
 		"an unknown level":               {view: viewAt(3), to: cluster.MaxLevel + 1, refusal: "node n1 runs version"},
-		"no ID yet":                      {view: restored, to: 3, refusal: "node n2 does not respond"},
-		"a node that knows the level":    {view: changeN2(levelOneView(), olderNode), to: 2},
+		"a node that knows the level":    {view: changeN2(viewAt(2), olderNode), to: 3},
 		"a node that does not": {
-			view: changeN2(levelOneView(), olderNode), to: 3, refusal: `raised to 3: node n2 runs version "0.2.0".`,
+			view: changeN2(viewAt(2), olderNode), to: 4, refusal: `raised to 4: node n2 runs version "0.3.0".`,
 		},
-		"a front end that knows the level": {view: changeN2(levelOneView(), olderFrontEnd), to: 2},
+		"a front end that knows the level": {view: changeN2(viewAt(2), olderFrontEnd), to: 3},
 		"a front end that does not": {
-			view: changeN2(viewAt(2), olderFrontEnd), to: 3, refusal: "raised to 3: front end fe2 runs",
-		},
-		"a front end that knows only level 1": {
-			view: levelOneView("n2 serves an old front end"), to: 2, refusal: "raised to 2: front end fe1",
+			view: changeN2(viewAt(2), olderFrontEnd), to: 4, refusal: "raised to 4: front end fe2 runs",
 		},
 		"no level means the highest of all": {view: changeN2(viewAt(2), olderNode), to: 0, refusal: "node n2 runs version"},
 	} {
 		got := CheckChange(test.view, &cluster.Change{Kind: cluster.Raise, Level: test.to}, &Sighting{})
 		wantRefusal(t, name, got, dems.UpgradeBlocked, test.refusal)
-	}
-}
-
-func TestChangesNeedLevel2(t *testing.T) {
-	for _, kind := range []cluster.ChangeKind{cluster.PutNode, cluster.RemoveNode, cluster.PutCity} {
-		got := CheckChange(levelOneView(), &cluster.Change{Kind: kind, Node: "n2"}, &Sighting{})
-		wantRefusal(t, fmt.Sprint("kind ", kind), got, dems.UpgradeRequired, "demsctl cluster upgrade --yes")
 	}
 }
 
@@ -214,10 +193,8 @@ func TestCheckZonesAndSettings(t *testing.T) {
 	}
 	settings := &cluster.Change{Kind: cluster.PutSettings}
 
-	for _, v := range []*View{levelOneView(), viewAt(cluster.Level2)} {
-		wantRefusal(t, "a zone", CheckChange(v, zone("TOR", ""), &Sighting{}), dems.UpgradeRequired, "level 3")
-		wantRefusal(t, "settings", CheckChange(v, settings, &Sighting{}), dems.UpgradeRequired, "level 3")
-	}
+	// A change that needs a higher level than the cluster has is rejected.
+	wantRefusal(t, "settings", CheckChange(viewAt(cluster.Level2), settings, &Sighting{}), dems.UpgradeRequired, "level 3")
 
 	v := viewAt(cluster.Level3)
 	v.Topology.Cities = dems.DefaultCities().String()

@@ -48,8 +48,7 @@ func StandingOf(
 	roster := Roster{Members: peer.Members, MemberStatuses: peer.MemberStatuses}
 	founders = slices.Sorted(slices.Values(founders))
 	switch {
-	// Founders is nil if the peer runs an older version, which does not send it.
-	case isEmpty && peer.Founders != nil && !slices.Equal(peer.Founders, founders):
+	case isEmpty && !slices.Equal(peer.Founders, founders):
 		return PeerOtherCluster
 	case isEmpty && peer.Configuration <= backup.Index+1:
 		// The peer has not written a Raft configuration, so it has no members to compare. In a restored log, the

@@ -20,7 +20,8 @@ func TestStandingOf(t *testing.T) {
 		own  cluster.BackupID // the backup from which n3 was restored
 		want Standing
 	}{
-		"empty": {status{Fresh: true, Incarnation: 1}, none, PeerEmpty},
+		"empty":                      {status{Fresh: true, Incarnation: 1}, none, PeerEmpty},
+		"empty, with other founders": {status{Fresh: true, Incarnation: 1, Founders: nodeIDs("1 2")}, none, PeerOtherCluster},
 		// A second incarnation was replaced, so there is a cluster already, of which it knows nothing yet.
 		"emptied by its cluster": {status{Fresh: true, Incarnation: 2}, none, PeerUnready},
 		"not ready":              {status{Members: voters(3)}, none, PeerUnready},
@@ -53,6 +54,9 @@ func TestStandingOf(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if test.peer.Fresh && test.peer.Founders == nil {
+				test.peer.Founders = nodeIDs("1 2 3")
+			}
 			equal(t, test.want, StandingOf(&test.peer, "n3", nodeIDs("3 1 2"), test.own))
 		})
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/feature"
 )
 
 // Changing returns the nodes that are being added or removed.
@@ -213,8 +212,8 @@ func (v *View) AnybodyHas(gap string) bool {
 // after another could delete the last copy.
 func (v *View) awaitsHistory(id cluster.NodeID) string {
 	voters := VotersOf(v.Members)
-	// Below feature.History there is no history to lose, and replacing a nonvoter leaves all the voters' copies intact.
-	if !feature.Has(v.Topology.Level, feature.History) || !voters.Has(id) {
+	// Replacing a nonvoter leaves all the voters' copies intact.
+	if !voters.Has(id) {
 		return ""
 	}
 

@@ -62,7 +62,7 @@ func applyDeviation(v *View, node cluster.NodeID, what string) {
 	case "old":
 		status.MaxLevel, status.Version = 0, "0.1.0"
 	case "serves an old front end":
-		status.Outdated = []string{"fe1"}
+		status.Older = []cluster.FrontEndLevel{{Name: "fe1", Level: cluster.MaxLevel - 1}}
 	case "contradicted": // its state differs from the majority's
 		v.Contradicted[node] = true
 	case "deleted": // its Raft log was deleted while it ran
@@ -141,7 +141,6 @@ func TestPlanOfChanges(t *testing.T) {
 		"by hand while one fetches": {leaderView("1 2 3", "n2 by hand", "n3 lacks segment 2"), "wait n2", "[n3] do not"},
 		"by hand with enough":       {leaderView("1 2 3 4 5", "n2 by hand", "n3 lacks segment 2"), "remove n2", ""},
 		"by hand the fetching one":  {leaderView("1 2 3", "n2 by hand", "n2 lacks segment 2"), "remove n2", ""},
-		"by hand at level 1":        {levelOneView("n2 by hand", "n3 lacks history"), "remove n2", ""},
 		"by hand a nonvoter": {
 			leaderView("1 2 3+", "n3 nonvoter", "n3 by hand", "n2 lacks segment 2"), "remove n3", "",
 		},

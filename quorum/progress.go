@@ -18,8 +18,8 @@ const (
 	electionLimit = 2 * time.Second
 )
 
-// Progress tracks whether the nodes keep up with the majority. It needs only their statuses, so it works for nodes of
-// every version. The zero Progress is ready to use.
+// Progress tracks whether the nodes keep up with the majority. It needs only their statuses. The zero Progress is
+// ready to use.
 type Progress struct {
 	nodes map[cluster.NodeID]*nodeProgress // of the nodes that answer
 }

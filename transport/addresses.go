@@ -53,15 +53,12 @@ var identifyAtRPC = betweenNodes("identify at", addressField, processFields,
 		visited := who.called.Visit(address)
 		defer visited.Close()
 
-		process, err := visited.Identify(ctx)
-		if cluster.KindOf(err) == cluster.BadRequest {
-			return Process{}, err
-		}
+		process, _ := visited.Identify(ctx) // zero after an error
 		return process, nil
 	})
 
 // IdentifyAt asks the node to dial address, and returns the process that it reaches there, or the zero Process if it
-// reaches none. The error is a BadRequest if the version of either node lacks the procedure.
+// reaches none.
 func (r *Replica) IdentifyAt(ctx context.Context, address string) (Process, error) {
 	return identifyAtRPC.ask(ctx, r, address)
 }

@@ -5,20 +5,19 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 )
 
 var auditRPC = unary("audit", nothingFields, auditFields,
-	func(handler replica.Server, ctx context.Context, _ nothing) (replica.Audit, error) {
+	func(handler Handler, ctx context.Context, _ nothing) (cluster.Audit, error) {
 		return handler.LastAudit(ctx)
 	})
 
 // LastAudit returns the result of the node's last check of its own state.
-func (r *Replica) LastAudit(ctx context.Context) (replica.Audit, error) {
+func (r *Replica) LastAudit(ctx context.Context) (cluster.Audit, error) {
 	return auditRPC.ask(ctx, r, nothing{})
 }
 
-func auditFields(c *cluster.Codec, audit *replica.Audit) {
+func auditFields(c *cluster.Codec, audit *cluster.Audit) {
 	age := uint64(audit.Age)
 	c.Uints(&audit.Incarnation, &audit.Revision, &audit.Index, &age)
 	c.Flag(&audit.HasFailed)

@@ -4,10 +4,9 @@ import (
 	"context"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 )
 
-var backupRPC = streaming("backup", (*cluster.Codec).Uint, backupPartFields, replica.Server.Backup).withToken()
+var backupRPC = streaming("backup", (*cluster.Codec).Uint, backupPartFields, Handler.Backup).withToken()
 
 // Backup implements cluster.Replica. It has no timeout of its own; if the node dies, the call fails after
 // Config.IdleTimeout. A nil error means only that the node ended the stream normally, so the caller must still verify
@@ -17,7 +16,7 @@ func (r *Replica) Backup(ctx context.Context, minIndex uint64, send func(cluster
 }
 
 var backupStateRPC = streaming("backup-state", (*cluster.Codec).Uint, backupPartFields,
-	replica.Server.BackupState).withToken()
+	Handler.BackupState).withToken()
 
 // BackupState implements cluster.StateSaver. Its timeout and errors are like those of Backup.
 func (r *Replica) BackupState(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {

@@ -6,10 +6,9 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 )
 
-var bulletinRPC = unary("bulletin", bulletinFields, bulletinsFields, replica.Server.Post)
+var bulletinRPC = unary("bulletin", bulletinFields, bulletinsFields, Handler.Post)
 
 // Post stores own, the calling front end's report about itself, on the node, and returns the reports of the other front
 // ends. Front ends have no connections to each other, so this is how they learn of each other's problems.
@@ -23,7 +22,7 @@ func bulletinsFields(c *cluster.Codec, all *[]cluster.Bulletin) {
 }
 
 func bulletinFields(c *cluster.Codec, b *cluster.Bulletin) {
-	cluster.List(c, &b.Problems, replica.MaxBulletinProblems, 1, problemFields)
+	cluster.List(c, &b.Problems, cluster.MaxBulletinProblems, 1, problemFields)
 	for _, text := range []*string{&b.TokenKeys, &b.Domain, &b.Account, &b.FrontEnd} {
 		cluster.Text(c, text, cluster.MaxNameBytes)
 		c.Check(isLine(*text), "a name that is no line of text")

@@ -14,9 +14,9 @@ import (
 
 // callRecorder is a handler that records its callers.
 type callRecorder struct {
-	cluster.Replica // supplies the methods that are not overridden
-	mu              sync.Mutex
-	callers         []caller
+	Handler // supplies the methods that are not overridden
+	mu      sync.Mutex
+	callers []caller
 }
 
 func callerIssued(ctx context.Context) time.Time {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/lineage"
+	"dems/internal/stored/logfile"
 
 	"github.com/quic-go/quic-go"
 )
@@ -127,11 +129,18 @@ func (c *Config) quicConfig(dialling bool) *quic.Config {
 	return config
 }
 
-// Gate is a cluster.Replica that can reject calls before they are carried out. If the handler that is passed to
-// Endpoint.Serve implements Gate, the endpoint first calls Admit with the name of the procedure. If Admit returns an
-// error, the call fails with that error.
-type Gate interface {
+// Handler has all calls that a node serves. Two of its parts are not in cluster.Replica, because their packages import
+// package cluster.
+type Handler interface {
 	cluster.Replica
+	lineage.Peer
+	logfile.Source
+}
+
+// Gate is a Handler that can reject calls before they are carried out; see Endpoint.ServeGate. The endpoint first calls
+// Admit with the name of the procedure. If Admit returns an error, the call fails with that error.
+type Gate interface {
+	Handler
 	Admit(ctx context.Context, procedure string) error
 }
 

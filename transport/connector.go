@@ -346,6 +346,9 @@ func (c *connector) dialOne(ctx context.Context, via *quic.Transport, remote net
 		c.endpoint.fail(err)
 	}
 
+	if lacksCommonProtocol(err) {
+		return nil, fmt.Errorf("%w (%w)", ErrOutdated, err)
+	}
 	failure, ok := errors.AsType[net.Error](err)
 	if ok && failure.Timeout() {
 		return nil, fmt.Errorf("no response within %v", config.DialTimeout)

@@ -15,7 +15,6 @@ import (
 
 	"dems/access"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/transport/faulty"
 
@@ -45,7 +44,8 @@ type Endpoint struct {
 	failing sync.Once
 	failed  chan struct{}
 
-	outdated condition.Set[string] // limits how often each outdated server is logged
+	outdated   condition.Set[string] // limits how often each outdated server is logged
+	belowFloor condition.Condition   // the same for those that fail the handshake, and so have no proven name
 
 	mu          sync.Mutex
 	closed      bool
@@ -78,7 +78,7 @@ func Listen(config Config) (*Endpoint, error) {
 		return e, nil
 	}
 	var err error
-	e.listener, err = e.transport.Listen(config.Credentials.serverTLS(), config.quicConfig(false))
+	e.listener, err = e.transport.Listen(config.Credentials.serverTLS(e.logIfBelowFloor), config.quicConfig(false))
 	if err != nil {
 		e.Close()
 		return nil, fmt.Errorf("transport: listen on %s: %w", config.PacketConn.LocalAddr(), err)
@@ -89,15 +89,15 @@ func Listen(config Config) (*Endpoint, error) {
 
 // Serve starts passing incoming calls to handler. Until then, they fail with NotReady. On a front end's endpoint, Serve
 // has no effect.
-func (e *Endpoint) Serve(handler cluster.Replica) {
-	gate, _ := handler.(Gate)
-	e.handler.Store(&service{server: replica.Complete(handler), gate: gate})
-}
+func (e *Endpoint) Serve(handler Handler) { e.handler.Store(&service{server: handler}) }
 
-// service is the handler that was passed to Serve.
+// ServeGate is like Serve, but passes each call to gate.Admit first.
+func (e *Endpoint) ServeGate(gate Gate) { e.handler.Store(&service{server: gate, gate: gate}) }
+
+// service is the handler that was passed to Serve or ServeGate.
 type service struct {
-	server replica.Server
-	gate   Gate // nil if the handler is not a Gate
+	server Handler
+	gate   Gate // nil after Serve
 }
 
 // Addr returns the local address.
@@ -226,7 +226,7 @@ func (e *Endpoint) Revoke(void map[string]time.Time) {
 }
 
 // checkConnections calls check for every open connection, both dialled and accepted. It runs whenever the credentials,
-// the revocations, the required feature level or the cluster ID change.
+// the revocations or the required feature level change.
 func (e *Endpoint) checkConnections() {
 	e.mu.Lock()
 	open := slices.Collect(maps.Keys(e.connections))

@@ -3,17 +3,13 @@ package transport
 import (
 	"context"
 
-	"dems/internal/peer/replica"
+	"dems/cluster"
 	"dems/internal/stored/logfile"
 )
 
-var entriesRPC = unary("entries", logfile.RequestFields, logfile.ReplyFields, replica.Server.Entries).withToken()
+var entriesRPC = unary("entries", cluster.EntriesRequestFields, logfile.ReplyFields, Handler.Entries).withToken()
 
 // Entries returns applied entries of the node's Raft log, for the continuous backup.
-func (r *Replica) Entries(ctx context.Context, request logfile.Request) (logfile.Reply, error) {
-	reply, err := entriesRPC.ask(ctx, r, request)
-	if isUnknownProcedure(err) {
-		return logfile.Reply{}, replica.ErrNoEntries
-	}
-	return reply, err
+func (r *Replica) Entries(ctx context.Context, request cluster.EntriesRequest) (logfile.Reply, error) {
+	return entriesRPC.ask(ctx, r, request)
 }

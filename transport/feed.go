@@ -7,17 +7,16 @@ import (
 	"dems"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 )
 
-var historyRPC = unary("history", cluster.HistoryRequestFields, cluster.HistoryReplyFields, replica.Server.HistorySince)
+var historyRPC = unary("history", cluster.HistoryRequestFields, cluster.HistoryReplyFields, Handler.HistorySince)
 
 // HistorySince implements cluster.FeedSource.
 func (r *Replica) HistorySince(ctx context.Context, request cluster.HistoryRequest) (cluster.HistoryReply, error) {
 	return historyRPC.ask(ctx, r, request)
 }
 
-var exportRPC = streaming("export", cluster.ExportRequestFields, cluster.ExportProgressFields, replica.Server.Export)
+var exportRPC = streaming("export", cluster.ExportRequestFields, cluster.ExportProgressFields, Handler.Export)
 
 // Export implements cluster.FeedSource. It has no timeout of its own.
 func (r *Replica) Export(
@@ -43,7 +42,7 @@ const maxExportPartBytes = cluster.ExportPartBytes + 2*dems.MaxPlanBytes
 func exportLinesFields(c *cluster.Codec, lines *[]byte) { c.Bytes(lines, maxExportPartBytes) }
 
 var exportPartRPC = unary("export part", exportPartIDFields, exportLinesFields,
-	func(handler replica.Server, ctx context.Context, id exportPartID) ([]byte, error) {
+	func(handler Handler, ctx context.Context, id exportPartID) ([]byte, error) {
 		return handler.ExportPart(ctx, id.ticket, id.number)
 	})
 

@@ -10,7 +10,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/program/safetext"
 )
 
@@ -21,7 +20,7 @@ const (
 )
 
 var healthRPC = unary("health", nothingFields, healthFields,
-	func(handler replica.Server, ctx context.Context, _ nothing) (cluster.Health, error) {
+	func(handler Handler, ctx context.Context, _ nothing) (cluster.Health, error) {
 		health, err := handler.Health(ctx)
 		health.Problems = asLines(health.Problems)
 		return health, err

@@ -11,7 +11,6 @@ import (
 
 	"dems/cluster"
 	"dems/internal/peer/ask"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/transport/faulty"
 )
@@ -21,13 +20,13 @@ import (
 // The node starts the fault before it responds, and exempts only that port. The fault has therefore begun when the
 // response arrives, and QUIC can retransmit the response if it is lost. The node waits for nothing from the caller.
 //
-// Versions before 0.12.0 have no control connections. If either end is that old, the request uses the ordinary
-// connection, and the node postpones the fault by faulty.StartDelay.
+// If the front end's socket cannot open another port, the request uses the ordinary connection, and the node postpones
+// the fault by faulty.StartDelay.
 
 // impairProcedure is the same call as InjectProcedure, but tells the node that it is made on a control connection.
 const impairProcedure = "impair"
 
-var impairRPC = command(impairProcedure, faultFields, replica.Server.Inject).withToken()
+var impairRPC = command(impairProcedure, faultFields, Handler.Inject).withToken()
 
 // nameForGate returns the name that Gate.Admit receives for a call of procedure.
 func nameForGate(procedure string) string {
@@ -40,8 +39,7 @@ func nameForGate(procedure string) string {
 // injectNetworkFault injects a partition or a latency, and returns once it has begun.
 func (r *Replica) injectNetworkFault(ctx context.Context, fault cluster.Fault) error {
 	err := r.injectOnControlConnection(ctx, fault)
-	lacksPorts := errors.Is(err, errors.ErrUnsupported) // a simulated socket may be unable to open another port
-	if !isUnknownProcedure(err) && !lacksPorts {
+	if !errors.Is(err, errors.ErrUnsupported) { // a simulated socket may be unable to open another port
 		return err
 	}
 

@@ -194,32 +194,19 @@ func TestHealBeforeTheConfirmation(t *testing.T) {
 	})
 }
 
-// In both cases, the node gets the request that a front end before version 0.12.0 sends.
+// The front end's socket cannot open another port.
 func TestInjectionWithoutAControlConnection(t *testing.T) {
-	for name, startFrontEnd := range map[string]func(*lab) *Endpoint{
-		"no port can be opened": func(lab *lab) *Endpoint { return lab.start("fe1", Config{}) },
-		"the node is older": func(lab *lab) *Endpoint {
-			serve := procedures[impairProcedure]
-			delete(procedures, impairProcedure)
-			lab.t.Cleanup(func() { procedures[impairProcedure] = serve })
-			fe1, _ := lab.startOn("fe1", "fe1", Config{})
-			return fe1
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inLab(t, func(t *testing.T, lab *lab) {
-				replica := startFrontEnd(lab).Peer("n1")
-				lab.startImpairable(func() {})
+	inLab(t, func(t *testing.T, lab *lab) {
+		replica := lab.start("fe1", Config{}).Peer("n1")
+		lab.startImpairable(func() {})
 
-				if err := replica.Inject(t.Context(), isolation); err != nil {
-					t.Fatalf("the partition was not confirmed: %v", err)
-				}
-				if responds(t, replica) {
-					t.Error("n1 responds after it has confirmed the partition")
-				}
-			})
-		})
-	}
+		if err := replica.Inject(t.Context(), isolation); err != nil {
+			t.Fatalf("the partition was not confirmed: %v", err)
+		}
+		if responds(t, replica) {
+			t.Error("n1 responds after it has confirmed the partition")
+		}
+	})
 }
 
 // injectOnly is a Gate that admits only Inject, like that of a mute node.
@@ -235,7 +222,7 @@ func (injectOnly) Admit(_ context.Context, procedure string) error {
 func TestGateSeesANetworkFaultAsInject(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
 		n1 := lab.start("n1", Config{Faulty: true, Nodes: allNodes})
-		n1.Serve(injectOnly{&stub{inject: n1.Impair}})
+		n1.ServeGate(injectOnly{&stub{inject: n1.Impair}})
 		fe1, _ := lab.startOn("fe1", "fe1", Config{})
 		if err := fe1.Peer("n1").Inject(t.Context(), isolation); err != nil {
 			t.Error(err)

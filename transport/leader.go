@@ -6,10 +6,9 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 )
 
-var timeWriteRPC = command("time write", entryFields, replica.Server.TimeWrite)
+var timeWriteRPC = command("time write", entryFields, Handler.TimeWrite)
 
 // TimeWrite has a follower relay entry to its leader, and returns when that follower has executed it. The follower
 // complains about a leader that takes too long.
@@ -18,17 +17,17 @@ func (r *Replica) TimeWrite(ctx context.Context, entry []byte) error {
 	return err
 }
 
-var consultRPC = unary("consult", complaintFields, leaderReportFields, replica.Server.Consult)
+var consultRPC = unary("consult", complaintFields, leaderReportFields, Handler.Consult)
 
 // Consult returns the node's complaint about its leader, and the deposals that it knows. own is the caller's complaint.
 func (r *Replica) Consult(ctx context.Context, own cluster.Complaint) (cluster.LeaderReport, error) {
 	return consultRPC.ask(ctx, r, own)
 }
 
-var deposeRPC = command("depose", demandFields, replica.Server.Depose).withToken()
+var deposeRPC = command("depose", demandFields, Handler.Depose).withToken()
 
 // Depose makes a follower complain about its leader, on behalf of the operator whose token is in ctx.
-func (r *Replica) Depose(ctx context.Context, demand replica.Demand) error {
+func (r *Replica) Depose(ctx context.Context, demand cluster.Demand) error {
 	_, err := deposeRPC.ask(ctx, r, demand)
 	return err
 }
@@ -59,7 +58,7 @@ func ageField(c *cluster.Codec, age *time.Duration) {
 	}
 }
 
-func demandFields(c *cluster.Codec, demand *replica.Demand) {
+func demandFields(c *cluster.Codec, demand *cluster.Demand) {
 	suspicionFields(c, &demand.Against)
 	c.AnyNode(&demand.Successor)
 }

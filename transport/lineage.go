@@ -5,15 +5,14 @@ import (
 
 	"dems/cluster"
 	"dems/internal/lineage"
-	"dems/internal/peer/replica"
 )
 
 var lineageRPC = unary("lineage", nothingFields, lineageFields,
-	func(handler replica.Server, ctx context.Context, _ nothing) (lineage.Report, error) {
+	func(handler Handler, ctx context.Context, _ nothing) (lineage.Report, error) {
 		return handler.Lineage(ctx)
 	})
 
-var resignRPC = command("resign", (*cluster.Codec).Uint, replica.Server.Resign)
+var resignRPC = command("resign", (*cluster.Codec).Uint, Handler.Resign)
 
 // Lineage returns the terms of the entries that the node knows to be committed. Nodes compare these reports to detect
 // that their logs conflict, as they can after a disk was rolled back.

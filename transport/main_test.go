@@ -112,6 +112,8 @@ func pair(t testing.TB, stub *stub) (*Endpoint, *Replica) {
 
 // stub is a handler with the given methods. The others panic.
 type stub struct {
+	Handler
+
 	propose   func(context.Context, []byte) (cluster.BatchReply, error)
 	query     func(context.Context, cluster.QueryBatch) (cluster.QueryReply, error)
 	votes     func(context.Context, uint64, func([]cluster.Vote) error) error

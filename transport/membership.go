@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/program/safetext"
 
 	"github.com/quic-go/quic-go"
@@ -21,13 +20,9 @@ type membership struct {
 }
 
 // SetCluster sets the ID of this node's cluster, and the addresses at which its nodes are dialled. Unless nodes is nil,
-// it overrides Config.Resolve and Config.Nodes. Once id is not zero, the endpoint rejects servers of other clusters,
-// and servers that support only feature level 1.
+// it overrides Config.Resolve and Config.Nodes. Once id is not zero, the endpoint rejects servers of other clusters.
 func (e *Endpoint) SetCluster(id cluster.ID, nodes map[cluster.NodeID][]string) {
-	before := e.membership.Swap(&membership{id, nodes})
-	if before.cluster != id {
-		e.start(e.checkConnections)
-	}
+	e.membership.Store(&membership{id, nodes})
 }
 
 func (e *Endpoint) clusterID() cluster.ID { return e.membership.Load().cluster }
@@ -102,7 +97,7 @@ func (e *Endpoint) admit(who caller, called *call) error {
 	case !own.IsZero():
 		return cluster.NewReplicaError(cluster.OtherCluster,
 			fmt.Errorf("node %s belongs to another cluster, %s", e.config.Credentials.name, own))
-	case who.role == RoleFrontEnd && isQuery(called.procedure):
+	case who.role == RoleFrontEnd && called.procedure == readRPC.name:
 		// This node has no ID yet, so it may not belong to the front end's cluster. The front end would nevertheless
 		// count its answer towards a majority.
 		return cluster.NewReplicaError(cluster.NotReady, errors.New("the node does not know its cluster yet"))
@@ -133,6 +128,8 @@ func Stranger(err error) string {
 	switch {
 	case cluster.KindOf(err) == cluster.OtherCluster:
 		return "the node there belongs to another cluster"
+	case errors.Is(err, ErrOutdated):
+		return "the server there runs a version that is too old"
 	case isOutdated:
 		return fmt.Sprintf("the node there runs a version that supports only level %d", outdated.knows)
 	case isBroken && broken.Remote && slices.Contains(certificateAlerts, broken.ErrorCode):
@@ -148,7 +145,7 @@ func Stranger(err error) string {
 func IsRejection(err error) bool { return refused(err) || Stranger(err) != "" }
 
 var changeRPC = unary("change", cluster.ChangeFields, changedFields,
-	func(handler replica.Server, ctx context.Context, change cluster.Change) (cluster.Changed, error) {
+	func(handler Handler, ctx context.Context, change cluster.Change) (cluster.Changed, error) {
 		changed, err := handler.Change(ctx, change)
 		changed.Detail = oneLine(changed.Detail)
 		return changed, err

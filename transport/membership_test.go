@@ -1,13 +1,11 @@
 package transport
 
 import (
-	"bytes"
 	"context"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"dems"
 	"dems/access"
@@ -33,15 +31,16 @@ var (
 
 func extendedStatus() cluster.NodeStatus {
 	status := testStatus
-	status.ID, status.MaxLevel = "n1", cluster.Level2
-	status.Outdated, status.Gaps = []string{"fe2"}, []string{"MTL.log"}
+	status.ID, status.MaxLevel = "n1", cluster.Floor
+	status.Gaps = []string{"MTL.log"}
+	status.Older, status.Rechecking = []cluster.FrontEndLevel{{Name: "fe2", Level: cluster.Floor}}, true
 	status.Topology = cluster.Topology{
-		Level: cluster.Level2, Cluster: ourCluster, Index: 7, Sites: testSites, Cities: "now", FirstCities: "then",
+		Level: cluster.Floor, Cluster: ourCluster, Index: 7, Sites: testSites, Cities: "now", FirstCities: "then",
 	}
 	return status
 }
 
-// extendedStub answers with all fields of level 2.
+// extendedStub answers with the topology, too.
 func extendedStub() *stub {
 	return &stub{
 		status: func(context.Context) (cluster.NodeStatus, error) { return extendedStatus(), nil },
@@ -152,72 +151,6 @@ func firstReply(connection *quic.Conn, request []byte) ([]byte, error) {
 	return readFrame(stream, maxReplyBytes)
 }
 
-func TestOldServerGetsNoFieldOfLevel2(t *testing.T) {
-	inLab(t, func(t *testing.T, lab *lab) {
-		old := dialKnowing(t, cluster.Level1, lab.start("fe1", Config{}), lab.startIn("n1", cluster.ID{}))
-		for name, test := range map[string]struct{ request, want []byte }{
-			"status": {rawRequest("status", nothing{}, nothingFields), write(t, testStatus, statusFields)},
-			"query": {
-				rawRequest("query", registryQuery, queriesFields),
-				write(t, cluster.QueryReply{Answers: extendedAnswers.Answers}, answersFields),
-			},
-			"votes": {
-				rawRequest("votes", uint64(1), (*cluster.Codec).Uint),
-				write(t, []cluster.Vote{{Index: 9}}, votesFields),
-			},
-		} {
-			got, err := firstReply(old, test.request)
-			if err != nil || !bytes.Equal(got, append([]byte{replyFrame}, test.want...)) {
-				t.Errorf("%s: got %x, %v; want %x", name, got, err, test.want)
-			}
-		}
-	})
-}
-
-func TestRaiseShutsOldServersOut(t *testing.T) {
-	inLab(t, func(t *testing.T, lab *lab) {
-		n1, fe1 := lab.startIn("n1", cluster.ID{}), lab.start("fe1", Config{})
-		request := rawRequest("status", nothing{}, nothingFields)
-		current := fe1.Replica("n1")
-		if _, err := current.Status(t.Context()); err != nil || n1.OutdatedFrontEnds() != nil {
-			t.Fatalf("outdated are %v; %v", n1.OutdatedFrontEnds(), err)
-		}
-
-		n2 := lab.start("n2", Config{})
-		old := []*quic.Conn{
-			dialKnowing(t, cluster.Level1, fe1, n1), dialKnowing(t, cluster.Level1, fe1, n1),
-			dialKnowing(t, cluster.Level1, n2, n1),
-		}
-		for _, connection := range old {
-			if _, err := firstReply(connection, request); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if got := n1.OutdatedFrontEnds(); !slices.Equal(got, []string{"fe1"}) {
-			t.Errorf("outdated are %v", got)
-		}
-
-		n1.SetCluster(ourCluster, nil)
-		for _, connection := range old {
-			select {
-			case <-connection.Context().Done():
-			case <-time.After(time.Second):
-				t.Fatal("an old server stays connected")
-			}
-			if cause := context.Cause(connection.Context()); !strings.Contains(cause.Error(), outdatedError{cluster.Level1, cluster.Level2}.Error()) {
-				t.Errorf("it learns %v", cause)
-			}
-		}
-
-		if err := callKnowing(t, cluster.Level1, fe1, n1, request); !refused(err) {
-			t.Errorf("a new connection: %v", err)
-		}
-		if _, err := current.Status(t.Context()); err != nil {
-			t.Errorf("a current front end: %v", err)
-		}
-	})
-}
-
 func TestExtendedRepliesRoundTrip(t *testing.T) {
 	_, replica := pair(t, extendedStub())
 
@@ -255,9 +188,6 @@ func (s *changingStub) Change(ctx context.Context, change cluster.Change) (clust
 
 func TestChangeRoundTrip(t *testing.T) {
 	node, replica := pair(t, &stub{})
-	_, err := replica.Change(t.Context(), testChanges[0])
-	kind(t, err, cluster.BadRequest)
-
 	handler := &changingStub{changes: make(chan cluster.Change, 1)}
 	node.Serve(handler)
 	want := cluster.Changed{Index: 7, Created: true, Code: dems.UnsafeChange, Detail: oneLine("token\nmore")}
@@ -272,28 +202,20 @@ func TestChangeRoundTrip(t *testing.T) {
 	}
 }
 
-// atLevel2 returns the fields of a message between servers that know level 2.
-func atLevel2[T any](fields func(*cluster.Codec, *T)) func(*cluster.Codec, *T) {
-	return func(c *cluster.Codec, value *T) {
-		c.Extended = true
-		fields(c, value)
-	}
-}
-
-// FuzzExtendedMessages reads its input as every message that level 2 adds or extends.
+// FuzzExtendedMessages reads its input as the messages that carry a topology or a change.
 func FuzzExtendedMessages(f *testing.F) {
-	f.Add(write(f, extendedStatus(), atLevel2(statusFields)))
-	f.Add(write(f, extendedVotes, atLevel2(votesFields)))
-	f.Add(write(f, extendedAnswers, atLevel2(answersFields)))
-	f.Add(write(f, cluster.BatchReply{Vote: extendedVotes[0]}, atLevel2(batchReplyFields)))
+	f.Add(write(f, extendedStatus(), statusFields))
+	f.Add(write(f, extendedVotes, votesFields))
+	f.Add(write(f, extendedAnswers, answersFields))
+	f.Add(write(f, cluster.BatchReply{Vote: extendedVotes[0]}, batchReplyFields))
 	f.Add(write(f, cluster.Refusef(dems.UnsafeChange, "no"), changedFields))
 	for _, change := range testChanges {
 		f.Add(write(f, change, cluster.ChangeFields))
 	}
 
 	checks := []func(*testing.T, []byte){
-		strict(atLevel2(statusFields)), strict(atLevel2(votesFields)), strict(atLevel2(answersFields)),
-		strict(atLevel2(batchReplyFields)), strict(changedFields), strict(cluster.ChangeFields),
+		stable(statusFields), strict(votesFields), strict(answersFields),
+		strict(batchReplyFields), strict(changedFields), strict(cluster.ChangeFields),
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for _, check := range checks {

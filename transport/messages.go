@@ -8,13 +8,12 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/feature"
 )
 
 // This file defines the encodings of requests and replies. Each ...Fields function both encodes and decodes one of
-// them; see cluster.Codec. docs/internals/formats.md describes the bytes. Fields under c.Extended or a test of
-// c.Protocol are present only if both ends support the feature level that added them. A field that is passed to c.From
-// is never sent, but comes from the certificate of the sender.
+// them; see cluster.Codec. docs/internals/formats.md describes the bytes. A field that a level above
+// cluster.Floor adds must depend on c.Protocol. A field that is passed to c.From is never sent, but comes from the
+// certificate of the sender.
 
 // nothing is an empty message.
 type nothing struct{}
@@ -26,7 +25,7 @@ type call struct {
 	procedure string
 	timeout   time.Duration // how long the client waits; 0 means until it cancels the call
 	bearer    string        // the token of the user on whose behalf the call is made, or ""; must not be logged
-	cluster   cluster.ID    // the caller's cluster; servers that support only level 1 treat it as padding
+	cluster   cluster.ID    // the caller's cluster
 	// padding makes every request at least keepAliveBytes long. A node that has restarted then responds with a QUIC
 	// stateless reset, so the client learns immediately that the connection is dead. It is zero, except that
 	// Endpoint.Probe puts the endpoint's mark here.
@@ -91,9 +90,7 @@ func voteFields(c *cluster.Codec, vote *cluster.Vote) {
 	c.Uints(&vote.Incarnation, &vote.Index, &vote.Session, &vote.Batch)
 	c.Fixed(vote.Results[:])
 	c.Fixed(vote.State[:])
-	if c.Extended {
-		c.Uint(&vote.Topology)
-	}
+	c.Uint(&vote.Topology)
 }
 
 func votesFields(c *cluster.Codec, votes *[]cluster.Vote) {
@@ -114,11 +111,12 @@ func queriesFields(c *cluster.Codec, batch *cluster.QueryBatch) {
 	c.Uint(&batch.MinIndex)
 	cluster.List(c, &batch.Queries, cluster.MaxQueries, 1, queryFields)
 	c.Check(len(batch.Queries) > 0, "no queries")
+	for i := range batch.Queries {
+		queryOptionFields(c, &batch.Queries[i])
+	}
 }
 
-// Fields have been added to cluster.BrowseQuery over time, and each addition has its own query kind on the wire. A
-// query is sent with the oldest kind that has all the fields it uses, so older nodes can still answer the queries that
-// they support.
+// A cluster.BrowseQuery has several kinds on the wire. It is sent with the first that has all the fields it uses.
 const (
 	searchQuery    = cluster.ListQuery + 1      // adds a search text
 	ownBrowseQuery = cluster.CatalogueQuery + 1 // adds the fields for custom ("own") IDs and types
@@ -128,16 +126,16 @@ const (
 
 // kindSent returns the kind that represents query on the wire.
 func kindSent(query *cluster.Query) cluster.QueryKind {
-	switch {
+	switch browse := &query.Browse; {
 	case query.Kind != cluster.BrowseQuery:
 		return query.Kind
-	case query.Browse.OnSale:
+	case browse.OnSale:
 		return onSaleQuery
-	case feature.Has(query.Browse.Level(), feature.Seating):
+	case browse.Subject != dems.BrowseEvents:
 		return seatingQuery
-	case feature.Has(query.Browse.Level(), feature.Catalogue):
+	case browse.Type == dems.OwnType, browse.ID != dems.EventID{}, browse.ShortOnly, !browse.After.IsShort():
 		return ownBrowseQuery
-	case query.Browse.Query != "":
+	case browse.Query != "":
 		return searchQuery
 	}
 	return cluster.BrowseQuery
@@ -181,7 +179,7 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 		if sent >= seatingQuery {
 			seatingBrowseFields(c, &query.Browse)
 		}
-		c.Check(sent == kindSent(query), "a page that is asked for with the kind of another level")
+		c.Check(sent == kindSent(query), "a page that is asked for with the wrong kind")
 	default:
 		c.Check(false, "a query of no kind")
 	}
@@ -201,7 +199,7 @@ func browseFields(c *cluster.Codec, browse *dems.Browse) {
 func ownBrowseFields(c *cluster.Codec, browse *dems.Browse) {
 	c.EventID(&browse.ID)
 	c.Flag(&browse.ShortOnly)
-	cursorPlaceFields(c, &browse.After)
+	cursorStartFields(c, &browse.After)
 }
 
 // seatingBrowseFields encodes or decodes the fields that seatingQuery adds after ownBrowseFields.
@@ -210,35 +208,36 @@ func seatingBrowseFields(c *cluster.Codec, browse *dems.Browse) {
 	cluster.Text(c, &browse.Plan, cluster.MaxNameBytes)
 }
 
-// cursorPlaceFields encodes or decodes the date and start time of cursor, the last event of the previous page. They
-// determine its position in the order of events (dems.Place). A short event ID implies that position, so they are sent
+// cursorStartFields encodes or decodes the date and start time of cursor, the last event of the previous page. They
+// determine its position in the order of events (dems.EventStart). A short event ID implies that position, so they are sent
 // only for a custom ID.
-func cursorPlaceFields(c *cluster.Codec, cursor *dems.EventKey) {
+func cursorStartFields(c *cluster.Codec, cursor *dems.EventKey) {
 	if !cursor.ID.IsOwn() {
 		return
 	}
 
-	place := cursor.Place()
-	start := int(place.Start)
-	c.Date(&place.Date)
-	cluster.Integer(c, &start, int(dems.NewTimeOfDay(23, 59)))
+	start := cursor.Start()
+	timeOfDay := int(start.Time)
+	c.Date(&start.Date)
+	cluster.Integer(c, &timeOfDay, int(dems.NewTimeOfDay(23, 59)))
 	if c.Reading() {
-		place.Start = dems.TimeOfDay(start)
-		place.Slot = place.Start.Slot()
-		*cursor = cursor.At(place)
+		start.Time = dems.TimeOfDay(timeOfDay)
+		start.Slot = start.Time.Slot()
+		*cursor = cursor.At(start)
 	}
 }
 
 func answersFields(c *cluster.Codec, reply *cluster.QueryReply) {
 	c.From(&reply.Node)
 	c.Uints(&reply.Incarnation, &reply.Applied)
-	if c.Extended {
-		c.Uint(&reply.Topology)
-	}
+	c.Uint(&reply.Topology)
 	cluster.List(c, &reply.Answers, cluster.MaxQueries, 1, func(c *cluster.Codec, answer *cluster.Answer) {
 		c.Uint(&answer.Version)
 		c.Bytes(&answer.Result, maxReplyBytes)
 	})
+	for i := range reply.Answers {
+		cluster.Integer(c, &reply.Answers[i].Declined, int(cluster.DeclinedLong))
+	}
 }
 
 func statusFields(c *cluster.Codec, status *cluster.NodeStatus) {
@@ -258,19 +257,13 @@ func statusFields(c *cluster.Codec, status *cluster.NodeStatus) {
 	c.Uint(&status.Revocations)
 	c.Time(&status.Time)
 	cluster.Text(c, &status.Short, cluster.MaxNameBytes)
-	if c.Extended {
-		cluster.Byte(c, &status.MaxLevel)
-		cluster.TopologyFields(c, &status.Topology)
-		cluster.List(c, &status.Outdated, cluster.MaxRegistrations, 1, nameFields)
-		cluster.List(c, &status.Founders, cluster.MaxRegistrations, 1, (*cluster.Codec).Node)
-		cluster.List(c, &status.Gaps, cluster.MaxRegistrations, 1, nameFields)
-	}
-	if c.Protocol >= cluster.Level3 {
-		cluster.List(c, &status.Older, cluster.MaxRegistrations, 1, frontEndLevelFields)
-	}
-	if c.Protocol >= cluster.Level4 {
-		c.Flag(&status.Rechecking)
-	}
+	cluster.Byte(c, &status.MaxLevel)
+	cluster.TopologyFields(c, &status.Topology)
+	cluster.List(c, new([]string), cluster.MaxRegistrations, 1, nameFields) // unused; Older has the same names
+	cluster.List(c, &status.Founders, cluster.MaxRegistrations, 1, (*cluster.Codec).Node)
+	cluster.List(c, &status.Gaps, cluster.MaxRegistrations, 1, nameFields)
+	cluster.List(c, &status.Older, cluster.MaxRegistrations, 1, frontEndLevelFields)
+	c.Flag(&status.Rechecking)
 }
 
 func frontEndLevelFields(c *cluster.Codec, frontEnd *cluster.FrontEndLevel) {

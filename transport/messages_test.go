@@ -74,10 +74,23 @@ func strict[T any](fields func(*cluster.Codec, *T)) func(*testing.T, []byte) {
 	}
 }
 
+// stable is like strict for a message with a field that readers drop: only the decoded value has to survive.
+func stable[T any](fields func(*cluster.Codec, *T)) func(*testing.T, []byte) {
+	return func(t *testing.T, data []byte) {
+		value, err := read(data, fields)
+		if err != nil {
+			return
+		}
+		if again, err := read(write(t, value, fields), fields); err != nil || !reflect.DeepEqual(again, value) {
+			t.Errorf("%T: %+v became %+v, %v", value, value, again, err)
+		}
+	}
+}
+
 var allMessages = []func(*testing.T, []byte){
 	strict(nothingFields), strict(callFields), strict(entryFields), strict((*cluster.Codec).Uint), strict(digestFields),
 	strict((*cluster.Codec).Node), strict((*cluster.Codec).AnyNode), strict(votesFields), strict(batchReplyFields), strict(batchIDFields),
-	strict(queriesFields), strict(answersFields), strict(statusFields), strict(pageRequestFields), strict(pageFields),
+	strict(queriesFields), strict(answersFields), stable(statusFields), strict(pageRequestFields), strict(pageFields),
 	strict(reportFields), strict(suspicionFields), strict(opinionFields), strict(faultFields), strict(backupPartFields),
 	strict(healthFields), strict(lineageFields),
 	func(_ *testing.T, data []byte) { read(data, failureFields) },

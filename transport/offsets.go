@@ -5,10 +5,9 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 )
 
-var offsetsRPC = unary("offsets", zoneNamesFields, cluster.OffsetsFields, replica.Server.Offsets)
+var offsetsRPC = unary("offsets", zoneNamesFields, cluster.OffsetsFields, Handler.Offsets)
 
 // Offsets returns the UTC offsets of each of zones, according to the node's tz database.
 func (r *Replica) Offsets(ctx context.Context, zones []string) ([]cluster.ZoneOffsets, error) {

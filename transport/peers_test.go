@@ -88,7 +88,7 @@ func TestFrontEndTrustsOnlyNodesOfItsCluster(t *testing.T) {
 	foreign := members(t)
 	serve := func(credentials *Credentials) string {
 		socket := udp(t, "")
-		listener, err := quic.Listen(socket, credentials.serverTLS(), &quic.Config{})
+		listener, err := quic.Listen(socket, credentials.serverTLS(func(*tls.ClientHelloInfo) {}), &quic.Config{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,16 +13,16 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Servers negotiate a protocol version in the TLS handshake (ALPN). Each offers one name, such as dems/2, for every
-// feature level that it supports, and the connection uses the highest that both offer. Replies include the fields that
-// were added up to that level.
+// Servers negotiate a protocol version in the TLS handshake (ALPN). Each offers one name, such as dems/10, for every
+// feature level from cluster.Floor to its highest, and the connection uses the highest that both offer. Replies include
+// the fields that were added up to that level.
 
 const protocolPrefix = "dems/"
 
 // protocols returns the names that this server offers, the highest first.
 func protocols() []string {
 	var names []string
-	for level := cluster.MaxLevel; level >= cluster.Level1; level-- {
+	for level := cluster.MaxLevel; level >= cluster.Floor; level-- {
 		names = append(names, fmt.Sprint(protocolPrefix, level))
 	}
 	return names
@@ -30,17 +30,17 @@ func protocols() []string {
 
 // protocolOf returns the highest feature level that both ends of connection support.
 func protocolOf(connection *quic.Conn) cluster.Level {
-	name := connection.ConnectionState().TLS.NegotiatedProtocol
-	level, _ := strconv.ParseUint(strings.TrimPrefix(name, protocolPrefix), 10, 8) // protocols returned this name
-	return cluster.Level(level)
+	return levelOfProtocol(connection.ConnectionState().TLS.NegotiatedProtocol)
 }
 
-// keepsStreams reports whether protocol allows a stream to be reused for several calls.
-func keepsStreams(protocol cluster.Level) bool { return protocol >= cluster.Level2 }
-
-// useProtocol makes c encode or decode the fields that messages have in protocol.
-func useProtocol(c *cluster.Codec, protocol cluster.Level) {
-	c.Protocol, c.Extended = protocol, protocol >= cluster.Level2
+// levelOfProtocol returns the feature level in the protocol name, or 0 if that is not a protocol of DEMS.
+func levelOfProtocol(name string) cluster.Level {
+	number, isOurs := strings.CutPrefix(name, protocolPrefix)
+	level, err := strconv.ParseUint(number, 10, 8)
+	if !isOurs || err != nil {
+		return 0
+	}
+	return cluster.Level(level)
 }
 
 // outdatedError means that a server's version does not support the cluster's feature level. knows is the highest level
@@ -58,13 +58,9 @@ func (e *Endpoint) RequireLevel(level cluster.Level) {
 	}
 }
 
-// checkLevel returns an error if who does not support the level that was passed to RequireLevel. Cluster IDs were
-// introduced in level 2, so a cluster with an ID requires at least that level.
+// checkLevel returns an error if who does not support the level that was passed to RequireLevel.
 func (e *Endpoint) checkLevel(who caller) error {
 	needed := cluster.Level(e.level.Load())
-	if !e.clusterID().IsZero() {
-		needed = max(needed, cluster.Level2)
-	}
 	if who.level >= needed {
 		return nil
 	}
@@ -97,15 +93,4 @@ func (e *Endpoint) OlderFrontEnds() []cluster.FrontEndLevel {
 
 	slices.SortFunc(older, func(a, b cluster.FrontEndLevel) int { return strings.Compare(a.Name, b.Name) })
 	return older
-}
-
-// OutdatedFrontEnds returns the names of the connected front ends that support only feature level 1.
-func (e *Endpoint) OutdatedFrontEnds() []string {
-	var names []string
-	for _, frontEnd := range e.OlderFrontEnds() {
-		if frontEnd.Level == cluster.Level1 {
-			names = append(names, frontEnd.Name)
-		}
-	}
-	return names
 }

@@ -3,9 +3,12 @@ package transport
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -44,68 +47,123 @@ func callKnowing(t *testing.T, level cluster.Level, from, to *Endpoint, request 
 	return err
 }
 
-func TestStatusHasTheFieldsThatBothEndsKnow(t *testing.T) {
+func TestConnectionUsesTheHighestCommonProtocol(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
-		status := extendedStatus()
-		ofLevel2 := append([]byte{replyFrame}, write(t, status, atLevel2(statusFields))...)
-		status.Older = []cluster.FrontEndLevel{{Name: "fe2", Level: cluster.Level2}}
-		ofLevel3 := append(slices.Clone(ofLevel2), "\x01\x03fe2\x02"...)
-		status.Rechecking = true
-		ofLevel4 := append(slices.Clone(ofLevel3), 1)
-
-		n1, fe1 := lab.start("n1", Config{}), lab.start("fe1", Config{})
-		n1.Serve(&stub{status: func(context.Context) (cluster.NodeStatus, error) { return status, nil }})
-		for level, want := range map[cluster.Level][]byte{2: ofLevel2, 3: ofLevel3, 4: ofLevel4, cluster.MaxLevel + 1: ofLevel4} {
-			got, err := firstReply(dialKnowing(t, level, fe1, n1), rawRequest("status", nothing{}, nothingFields))
-			if err != nil || !bytes.Equal(got, want) {
-				t.Errorf("level %d: got %x, %v; want %x", level, got, err, want)
+		n1, fe1 := lab.startIn("n1", ourCluster), lab.start("fe1", Config{})
+		want := append([]byte{replyFrame}, write(t, extendedStatus(), statusFields)...)
+		for level := cluster.Floor; level <= cluster.MaxLevel+1; level++ {
+			connection := dialKnowing(t, level, fe1, n1)
+			got, err := firstReply(connection, rawRequest("status", nothing{}, nothingFields))
+			if used := protocolOf(connection); used != min(level, cluster.MaxLevel) || err != nil || !bytes.Equal(got, want) {
+				t.Errorf("level %d: protocol %d, status %x, %v", level, used, got, err)
 			}
-		}
-
-		if got, err := fe1.Replica("n1").Status(t.Context()); !slices.Equal(got.Older, status.Older) || !got.Rechecking {
-			t.Errorf("older are %v, rechecking %t; %v", got.Older, got.Rechecking, err)
 		}
 	})
 }
 
-func TestSecondRaiseShutsOldServersOut(t *testing.T) {
+// logBuffer collects the log of an endpoint.
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *logBuffer) Write(line []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(line)
+}
+
+func (b *logBuffer) count(text string) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return strings.Count(b.text.String(), text)
+}
+
+func TestCallerBelowTheFloorIsRejected(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		var log logBuffer
+		n1, fe1 := lab.start("n1", Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}), lab.start("fe1", Config{})
+		dialKnowing(t, cluster.Floor, fe1, n1)
+		if lines := log.count(cluster.UpgradeStep); lines != 0 {
+			t.Errorf("%d lines about a caller at the floor", lines)
+		}
+
+		for round := 1; round <= 2; round++ {
+			for level := cluster.Level1; level < cluster.Floor; level++ {
+				if _, err := tryDialKnowing(t, level, fe1, n1); !lacksCommonProtocol(err) {
+					t.Errorf("level %d: %v", level, err)
+				}
+			}
+			if lines := log.count(cluster.UpgradeStep); lines != round {
+				t.Errorf("%d lines name the upgrade step, want %d", lines, round)
+			}
+			time.Sleep(2 * time.Minute)
+		}
+	})
+}
+
+func TestCallToANodeBelowTheFloorNamesTheUpgradeStep(t *testing.T) {
+	secure := credentials(t, authority, "n1").newTLS()
+	secure.NextProtos = []string{"dems/9", "dems/1"}
+	socket := udp(t, "")
+	defer socket.Close()
+	old := &quic.Transport{Conn: socket}
+	defer old.Close()
+	if _, err := old.Listen(secure, nil); err != nil {
+		t.Fatal(err)
+	}
+
+	_, err := start(t, "fe1", Config{}).Replica(socket.LocalAddr().String()).Status(t.Context())
+	kind(t, err, cluster.NotApplied)
+	if !errors.Is(err, ErrOutdated) || !errors.Is(err, cluster.ErrTooOld) || !strings.Contains(err.Error(), cluster.UpgradeStep) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestRaiseShutsOutServersThatLackTheLevel(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
 		n1, fe1 := lab.startIn("n1", ourCluster), lab.start("fe1", Config{})
-		n1.RequireLevel(cluster.Level2)
+		n1.RequireLevel(cluster.MaxLevel)
 		request := rawRequest("status", nothing{}, nothingFields)
-		current := dialKnowing(t, cluster.MaxLevel, fe1, n1)
-		old := []*quic.Conn{
-			dialKnowing(t, cluster.Level2, fe1, n1), dialKnowing(t, cluster.Level2, fe1, n1),
-			dialKnowing(t, cluster.Level2, lab.start("n2", Config{}), n1),
+		connections := []*quic.Conn{
+			dialKnowing(t, cluster.MaxLevel, fe1, n1), dialKnowing(t, cluster.MaxLevel, lab.start("n2", Config{}), n1),
 		}
-		for _, connection := range append(old, current) {
+		for _, connection := range connections {
 			if _, err := firstReply(connection, request); err != nil {
 				t.Fatal(err)
 			}
 		}
 
-		want := []cluster.FrontEndLevel{{Name: "fe1", Level: cluster.Level2}}
-		if got := n1.OlderFrontEnds(); !slices.Equal(got, want) || n1.OutdatedFrontEnds() != nil {
-			t.Errorf("older are %v, outdated %v", got, n1.OutdatedFrontEnds())
-		}
-
-		n1.RequireLevel(cluster.Level3)
-		for _, connection := range old {
+		n1.RequireLevel(cluster.MaxLevel + 1)
+		for _, connection := range connections {
 			select {
 			case <-connection.Context().Done():
 			case <-time.After(time.Second):
-				t.Fatal("an old server stays connected")
+				t.Fatal("a server that lacks the level stays connected")
 			}
-			if cause := context.Cause(connection.Context()); !strings.Contains(cause.Error(), "level 3, which needs version 0.3.0") {
+			reason := outdatedError{cluster.MaxLevel, cluster.MaxLevel + 1}
+			if cause := context.Cause(connection.Context()); !strings.Contains(cause.Error(), reason.Error()) {
 				t.Errorf("it learns %v", cause)
 			}
 		}
 
-		if err := callKnowing(t, cluster.Level2, fe1, n1, request); !refused(err) {
+		if err := callKnowing(t, cluster.MaxLevel, fe1, n1, request); !refused(err) {
 			t.Errorf("a new connection: %v", err)
 		}
-		if _, err := firstReply(current, request); err != nil {
-			t.Errorf("a current front end: %v", err)
-		}
 	})
+}
+
+func TestOlderFrontEnds(t *testing.T) {
+	const older = cluster.MaxLevel - 1
+	e := &Endpoint{connections: map[*quic.Conn]caller{
+		new(quic.Conn): {role: RoleFrontEnd, name: "fe2", level: older},
+		new(quic.Conn): {role: RoleFrontEnd, name: "fe2", level: older},
+		new(quic.Conn): {role: RoleFrontEnd, name: "fe1", level: older},
+		new(quic.Conn): {role: RoleFrontEnd, name: "fe3", level: cluster.MaxLevel},
+		new(quic.Conn): {role: RoleNode, name: "n2", level: older},
+	}}
+	want := []cluster.FrontEndLevel{{Name: "fe1", Level: older}, {Name: "fe2", Level: older}}
+	if got := e.OlderFrontEnds(); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
 }

@@ -5,73 +5,62 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
-	"dems/internal/stored/logfile"
 )
 
-var hintRPC = command("hint", hintFields, replica.Server.Hint)
+var hintRPC = command("hint", hintFields, Handler.Hint)
 
 // Hint tells the node that another node has returned a wrong result for a read.
-func (r *Replica) Hint(ctx context.Context, hint replica.Hint) error {
-	_, err := askReadChecker(ctx, r, hintRPC, hint)
+func (r *Replica) Hint(ctx context.Context, hint cluster.Hint) error {
+	_, err := hintRPC.ask(ctx, r, hint)
 	return err
 }
 
-var sampleRPC = unary("sample", sampleRequestFields, sampleFields, replica.Server.Sample)
+var sampleRPC = unary("sample", sampleRequestFields, sampleFields, Handler.Sample)
 
 // Sample has the node execute a read, and returns the digest of its result.
-func (r *Replica) Sample(ctx context.Context, request replica.SampleRequest) (cluster.Sample, error) {
-	return askReadChecker(ctx, r, sampleRPC, request)
+func (r *Replica) Sample(ctx context.Context, request cluster.SampleRequest) (cluster.Sample, error) {
+	return sampleRPC.ask(ctx, r, request)
 }
 
 var programRPC = unary("program", nothingFields, programFields,
-	func(handler replica.Server, ctx context.Context, _ nothing) (cluster.Program, error) {
+	func(handler Handler, ctx context.Context, _ nothing) (cluster.Program, error) {
 		return handler.Program(ctx)
 	})
 
 // Program returns the versions of DEMS and Go that the node runs.
 func (r *Replica) Program(ctx context.Context) (cluster.Program, error) {
-	return askReadChecker(ctx, r, programRPC, nothing{})
+	return programRPC.ask(ctx, r, nothing{})
 }
 
-// askReadChecker calls p, and returns replica.ErrNoReadChecks if the node is too old for it.
-func askReadChecker[Q, A any](ctx context.Context, r *Replica, p *procedure[Q, A], request Q) (A, error) {
-	reply, err := p.ask(ctx, r, request)
-	if isUnknownProcedure(err) {
-		err = replica.ErrNoReadChecks
-	}
-	return reply, err
-}
-
-func hintFields(c *cluster.Codec, hint *replica.Hint) {
+func hintFields(c *cluster.Codec, hint *cluster.Hint) {
 	c.Node(&hint.Suspect.Node)
 	c.Uint(&hint.Suspect.Number)
 	checkedReadFields(c, &hint.Read)
 }
 
-func sampleRequestFields(c *cluster.Codec, request *replica.SampleRequest) {
+func sampleRequestFields(c *cluster.Codec, request *cluster.SampleRequest) {
 	checkedReadFields(c, &request.Read)
 	c.Uint(&request.MinIndex)
 	milliseconds(c, &request.Period)
 	c.Check(request.Period >= time.Millisecond && request.Period <= maxPeriod, "a period that is out of range")
 }
 
-func checkedReadFields(c *cluster.Codec, read *replica.Read) {
-	cluster.Integer(c, &read.Kind, int(replica.LastReadKind))
+func checkedReadFields(c *cluster.Codec, read *cluster.Read) {
+	cluster.Integer(c, &read.Kind, int(cluster.LastReadKind))
 	switch read.Kind {
-	case replica.QueryRead:
+	case cluster.QueryRead:
 		queryFields(c, &read.Query)
-		newerQueryFields(c, &read.Query)
-	case replica.HistoryRead:
+		queryOptionFields(c, &read.Query)
+	case cluster.HistoryRead:
 		c.Uints(&read.Known.Segment, &read.Known.Offset)
-	case replica.ExportRead:
+	case cluster.ExportRead:
 		c.Fixed(read.Export.City[:])
 		c.Uint(&read.Parts)
-	case replica.SegmentRead:
+	case cluster.SegmentRead:
 		c.Uints(&read.Segment.Number, &read.Segment.Bytes)
 		c.Fixed(read.Segment.Digest[:])
-	case replica.EntriesRead:
-		logfile.RequestFields(c, &read.Entries)
+	case cluster.EntriesRead:
+		cluster.EntriesRequestFields(c, &read.Entries)
 	default:
 		c.Check(false, "an unknown kind of read")
 	}

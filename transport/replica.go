@@ -5,11 +5,9 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 )
 
 // Replica is a client for one node. It connects on first use, reconnects after the connection breaks, and is safe for
@@ -20,11 +18,9 @@ type Replica struct {
 	connector *connector
 	expected  atomic.Pointer[cluster.ID] // the cluster that the node must belong to; see Expect
 	mark      mark                       // zero, except that Endpoint.Probe sends it to recognise its own calls
-
-	lacksRead atomic.Pointer[time.Time] // when the node last rejected readRPC as unknown
 }
 
-var _ replica.Full = (*Replica)(nil)
+var _ Handler = (*Replica)(nil)
 
 func newReplica(endpoint *Endpoint, node cluster.NodeID, address func() ([]string, error)) *Replica {
 	return &Replica{endpoint: endpoint, connector: newConnector(endpoint.ctx, endpoint, node, address)}
@@ -40,14 +36,14 @@ func (r *Replica) Close() error {
 // procedure with different fields needs a new name, to which older nodes respond with BadRequest. The methods without a
 // comment implement cluster.Replica, which documents them.
 
-var proposeRPC = unary("propose", entryFields, batchReplyFields, replica.Server.Propose).withToken()
+var proposeRPC = unary("propose", entryFields, batchReplyFields, Handler.Propose).withToken()
 
 func (r *Replica) Propose(ctx context.Context, entry []byte) (cluster.BatchReply, error) {
 	return proposeRPC.ask(ctx, r, entry)
 }
 
 var votesRPC = streaming("votes", (*cluster.Codec).Uint, votesFields,
-	func(handler replica.Server, ctx context.Context, session uint64, send func([]cluster.Vote) error) error {
+	func(handler Handler, ctx context.Context, session uint64, send func([]cluster.Vote) error) error {
 		return handler.Votes(ctx, session, func(votes []cluster.Vote) error {
 			for message := range slices.Chunk(votes, maxVotesPerMessage) {
 				if err := send(message); err != nil {
@@ -68,7 +64,7 @@ func (r *Replica) Votes(ctx context.Context, session uint64, send func([]cluster
 }
 
 var resultsRPC = unary("results", batchIDFields, batchReplyFields,
-	func(handler replica.Server, ctx context.Context, id batchID) (cluster.BatchReply, error) {
+	func(handler Handler, ctx context.Context, id batchID) (cluster.BatchReply, error) {
 		return handler.Results(ctx, id.session, id.number)
 	})
 
@@ -77,7 +73,7 @@ func (r *Replica) Results(ctx context.Context, session, batch uint64) (cluster.B
 }
 
 var awaitResultsRPC = unary("await results", batchIDFields, batchReplyFields,
-	func(handler replica.Server, ctx context.Context, id batchID) (cluster.BatchReply, error) {
+	func(handler Handler, ctx context.Context, id batchID) (cluster.BatchReply, error) {
 		return handler.AwaitResults(ctx, id.session, id.number)
 	})
 
@@ -87,7 +83,7 @@ func (r *Replica) AwaitResults(ctx context.Context, session, batch uint64) (clus
 }
 
 var statusRPC = unary("status", nothingFields, statusFields,
-	func(handler replica.Server, ctx context.Context, _ nothing) (cluster.NodeStatus, error) {
+	func(handler Handler, ctx context.Context, _ nothing) (cluster.NodeStatus, error) {
 		return handler.Status(ctx)
 	})
 
@@ -103,7 +99,7 @@ func (r *Replica) Status(ctx context.Context) (cluster.NodeStatus, error) {
 }
 
 var readIndexRPC = unary("read index", nothingFields, (*cluster.Codec).Uint,
-	func(handler replica.Server, ctx context.Context, _ nothing) (uint64, error) {
+	func(handler Handler, ctx context.Context, _ nothing) (uint64, error) {
 		return handler.ReadIndex(ctx)
 	})
 
@@ -112,7 +108,7 @@ func (r *Replica) ReadIndex(ctx context.Context) (uint64, error) {
 }
 
 var cityLogRPC = unary("city log", pageRequestFields, pageFields,
-	func(handler replica.Server, ctx context.Context, request pageRequest) (cluster.CityLogPage, error) {
+	func(handler Handler, ctx context.Context, request pageRequest) (cluster.CityLogPage, error) {
 		return handler.CityLog(ctx, request.city, request.first, request.maxBytes)
 	})
 
@@ -122,40 +118,40 @@ func (r *Replica) CityLog(
 	return cityLogRPC.ask(ctx, r, pageRequest{city, first, min(max(maxBytes, 0), maxPageBytes)})
 }
 
-var transferRPC = command("transfer", (*cluster.Codec).AnyNode, replica.Server.Transfer).withToken()
+var transferRPC = command("transfer", (*cluster.Codec).AnyNode, Handler.Transfer).withToken()
 
 func (r *Replica) Transfer(ctx context.Context, to cluster.NodeID) error {
 	_, err := transferRPC.ask(ctx, r, to)
 	return err
 }
 
-var reportRPC = command("report", reportFields, replica.Server.Report)
+var reportRPC = command("report", reportFields, Handler.Report)
 
 func (r *Replica) Report(ctx context.Context, report cluster.Report) error {
 	_, err := reportRPC.ask(ctx, r, report)
 	return err
 }
 
-var suspectRPC = unary("suspect", suspicionFields, opinionFields, replica.Server.Suspect)
+var suspectRPC = unary("suspect", suspicionFields, opinionFields, Handler.Suspect)
 
 func (r *Replica) Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error) {
 	return suspectRPC.ask(ctx, r, suspicion)
 }
 
-var stateAtRPC = unary("state at", (*cluster.Codec).Uint, digestFields, replica.Server.StateAt)
+var stateAtRPC = unary("state at", (*cluster.Codec).Uint, digestFields, Handler.StateAt)
 
 func (r *Replica) StateAt(ctx context.Context, index uint64) (cluster.Digest, error) {
 	return stateAtRPC.ask(ctx, r, index)
 }
 
-var replaceRPC = command("replace", (*cluster.Codec).Node, replica.Server.Replace).withToken()
+var replaceRPC = command("replace", (*cluster.Codec).Node, Handler.Replace).withToken()
 
 func (r *Replica) Replace(ctx context.Context, id cluster.NodeID) error {
 	_, err := replaceRPC.ask(ctx, r, id)
 	return err
 }
 
-var injectRPC = command(InjectProcedure, faultFields, replica.Server.Inject).withToken()
+var injectRPC = command(InjectProcedure, faultFields, Handler.Inject).withToken()
 
 // Inject implements cluster.Replica. The durations in fault are truncated to whole milliseconds. When it
 // succeeds, the fault has begun.

@@ -13,7 +13,6 @@ import (
 
 	"dems/access"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 
 	"github.com/quic-go/quic-go"
 )
@@ -22,9 +21,9 @@ import (
 // frame, the request. The node responds with any number of frames, and then closes the stream. To cancel a call, the
 // client resets the stream.
 //
-// Opening and closing a stream takes more packets than a small call does. So if both ends support feature level 2,
-// streams are reused for procedures with a single reply: the client leaves its side open, and after a successful call,
-// the node waits for the next request on the same stream.
+// Opening and closing a stream takes more packets than a small call does. So streams are reused for procedures with a
+// single reply: the client leaves its side open, and after a successful call, the node waits for the next request on
+// the same stream.
 //
 //	request  length, header (type call), the procedure's request
 //	reply    length, kind (1 byte), the procedure's reply or the node's error
@@ -59,7 +58,7 @@ func (p *procedure[Q, A]) withToken() *procedure[Q, A] {
 // procedures maps the name of each procedure to the function that serves it on a node. The function decodes the request
 // from message, calls handler, and passes each encoded reply to send.
 var procedures = make(map[string]func(
-	ctx context.Context, handler replica.Server, message *cluster.Codec, send func(frame *cluster.Codec) error) error)
+	ctx context.Context, handler Handler, message *cluster.Codec, send func(frame *cluster.Codec) error) error)
 
 // unaries is the set of procedures that have exactly one reply.
 var unaries = make(map[string]bool)
@@ -68,10 +67,10 @@ var unaries = make(map[string]bool)
 // the encodings, and handle is the node's implementation.
 func streaming[Q, A any](
 	name string, request func(*cluster.Codec, *Q), reply func(*cluster.Codec, *A),
-	handle func(handler replica.Server, ctx context.Context, request Q, send func(A) error) error,
+	handle func(handler Handler, ctx context.Context, request Q, send func(A) error) error,
 ) *procedure[Q, A] {
 	procedures[name] = func(
-		ctx context.Context, handler replica.Server, message *cluster.Codec, send func(*cluster.Codec) error,
+		ctx context.Context, handler Handler, message *cluster.Codec, send func(*cluster.Codec) error,
 	) error {
 		var asked Q
 		request(message, &asked)
@@ -80,7 +79,7 @@ func streaming[Q, A any](
 		}
 		return handle(handler, ctx, asked, func(answer A) error {
 			frame := newFrame(replyFrame)
-			useProtocol(frame, message.Protocol)
+			frame.Protocol = message.Protocol
 			reply(frame, &answer)
 			return send(frame)
 		})
@@ -91,9 +90,9 @@ func streaming[Q, A any](
 // unary declares a procedure with one reply.
 func unary[Q, A any](
 	name string, request func(*cluster.Codec, *Q), reply func(*cluster.Codec, *A),
-	method func(handler replica.Server, ctx context.Context, request Q) (A, error),
+	method func(handler Handler, ctx context.Context, request Q) (A, error),
 ) *procedure[Q, A] {
-	handle := func(handler replica.Server, ctx context.Context, request Q, send func(A) error) error {
+	handle := func(handler Handler, ctx context.Context, request Q, send func(A) error) error {
 		reply, err := method(handler, ctx, request)
 		if err != nil {
 			return err
@@ -108,9 +107,9 @@ func unary[Q, A any](
 
 // command declares a procedure whose reply has no fields, so it only succeeds or fails.
 func command[Q any](
-	name string, request func(*cluster.Codec, *Q), method func(replica.Server, context.Context, Q) error,
+	name string, request func(*cluster.Codec, *Q), method func(Handler, context.Context, Q) error,
 ) *procedure[Q, nothing] {
-	do := func(handler replica.Server, ctx context.Context, request Q) (nothing, error) {
+	do := func(handler Handler, ctx context.Context, request Q) (nothing, error) {
 		return nothing{}, method(handler, ctx, request)
 	}
 	return unary(name, request, nothingFields, do)
@@ -127,7 +126,7 @@ func betweenNodes[Q, A any](
 	answer func(ctx context.Context, who caller, request Q) (A, error),
 ) *procedure[Q, A] {
 	servedByEndpoint[name] = true
-	return unary(name, request, reply, func(_ replica.Server, ctx context.Context, request Q) (none A, err error) {
+	return unary(name, request, reply, func(_ Handler, ctx context.Context, request Q) (none A, err error) {
 		who, _ := ctx.Value(callerKey{}).(caller)
 		if who.role != RoleNode {
 			return none, badRequest("%s: only a node may ask", name)
@@ -206,7 +205,7 @@ func (e *Endpoint) answer(who caller, connection *quic.Conn, stream *quic.Stream
 func readRequest(stream io.Reader, who caller) (called call, request *cluster.Codec, err error) {
 	frame, err := readFrame(stream, maxRequestBytes)
 	request = cluster.NewReader(frame)
-	useProtocol(request, who.level)
+	request.Protocol = who.level
 	callFields(request, &called)
 	return called, request, err
 }
@@ -261,7 +260,7 @@ func (e *Endpoint) perform(
 	}()
 	procedure := procedures[called.procedure]
 	if procedure == nil {
-		// Clients of all versions search for this wording; see isUnknownProcedure.
+		// Servers of version 0.12.0 search for this wording.
 		return badRequest("this version knows no procedure %.64q", called.procedure)
 	}
 	handler := e.handler.Load()
@@ -340,12 +339,11 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 	}
 
 	stop := context.AfterFunc(ctx, func() { resetStream(stream) })
-	keeps := p.isUnary && keepsStreams(connection.level)
-	err = p.exchange(ctx, r, connection, stream, frame, keeps, receive)
+	err = p.exchange(ctx, r, connection, stream, frame, receive)
 
 	// stop returns false if ctx has ended, in which case the stream is being reset and cannot be reused.
 	switch isIntact := stop(); {
-	case !keeps:
+	case !p.isUnary:
 		stream.CancelRead(streamClosed)
 	case err == nil && isIntact:
 		connection.keep(stream)
@@ -355,10 +353,10 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 	return err
 }
 
-// exchange sends request on stream, and passes the replies to receive. If keeps is set, the stream is to be reused, so
+// exchange sends request on stream, and passes the replies to receive. The stream of a unary procedure is reused, so
 // exchange leaves it open and reads only one reply.
 func (p *procedure[Q, A]) exchange(
-	ctx context.Context, r *Replica, connection *connection, stream *quic.Stream, request []byte, keeps bool,
+	ctx context.Context, r *Replica, connection *connection, stream *quic.Stream, request []byte,
 	receive func(A) error,
 ) error {
 	if _, err := stream.Write(request); err != nil {
@@ -366,12 +364,12 @@ func (p *procedure[Q, A]) exchange(
 		// The node cannot carry out a request that it has not received completely.
 		return callError(ctx, cluster.NotApplied, err)
 	}
-	if !keeps {
+	if !p.isUnary {
 		stream.Close()
 	}
 
 	replyFields := func(c *cluster.Codec, reply *A) {
-		useProtocol(c, connection.level)
+		c.Protocol = connection.level
 		p.reply(c, reply)
 	}
 	for {
@@ -395,7 +393,7 @@ func (p *procedure[Q, A]) exchange(
 			}
 			return err
 		}
-		if err := receive(reply); err != nil || keeps {
+		if err := receive(reply); err != nil || p.isUnary {
 			return err
 		}
 	}

@@ -4,10 +4,9 @@ import (
 	"context"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 )
 
-var segmentRPC = unary("segment", (*cluster.Codec).Uint, packedFields, replica.Server.Segment)
+var segmentRPC = unary("segment", (*cluster.Codec).Uint, packedFields, Handler.Segment)
 
 // Segment implements cluster.SegmentServer.
 func (r *Replica) Segment(ctx context.Context, number uint64) ([]byte, error) {

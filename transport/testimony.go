@@ -4,11 +4,10 @@ import (
 	"context"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 )
 
 var testimonyRPC = unary("testimony", nothingFields, testimonyFields,
-	func(handler replica.Server, ctx context.Context, _ nothing) (cluster.Testimony, error) {
+	func(handler Handler, ctx context.Context, _ nothing) (cluster.Testimony, error) {
 		return handler.Testify(ctx)
 	})
 

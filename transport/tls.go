@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 
 	"github.com/quic-go/quic-go"
 )
@@ -59,30 +58,31 @@ func explainExpiry(err error) error {
 }
 
 // newCertificateAdvice begins the reason with which a server closes a connection because the peer's certificate was
-// revoked, or is no longer trusted. Released versions send the same text.
+// revoked, or is no longer trusted. Version 0.12.0 sends the same text.
 const newCertificateAdvice = "issue a new certificate for "
 
-// markRejection wraps err in a replica.CertificateRejection if the peer has rejected or closed a connection because of
+// markRejection wraps err in a cluster.CertificateRejection if the peer has rejected or closed a connection because of
 // this server's certificate. It returns any other error unchanged.
 func markRejection(err error) error {
 	closed, isClosed := errors.AsType[*quic.ApplicationError](err)
 	if isClosed && closed.Remote && strings.HasPrefix(closed.ErrorMessage, newCertificateAdvice) {
-		return &replica.CertificateRejection{Reason: closed.ErrorMessage, Err: err}
+		return &cluster.CertificateRejection{Reason: closed.ErrorMessage, Err: err}
 	}
 	broken, isBroken := errors.AsType[*quic.TransportError](err)
 	if isBroken && broken.Remote && slices.Contains(certificateAlerts, broken.ErrorCode) {
 		alert := tls.AlertError(broken.ErrorCode - firstCryptoError)
-		return &replica.CertificateRejection{Reason: alert.Error(), Err: explainExpiry(err)}
+		return &cluster.CertificateRejection{Reason: alert.Error(), Err: explainExpiry(err)}
 	}
 	return err
 }
 
 // serverTLS returns the TLS configuration for accepting connections, which requires a client certificate from a trusted
-// CA. Each handshake uses the current credentials.
-func (c *Credentials) serverTLS() *tls.Config {
+// CA. Each handshake uses the current credentials, and begins with a call of inspect.
+func (c *Credentials) serverTLS(inspect func(*tls.ClientHelloInfo)) *tls.Config {
 	return &tls.Config{
 		NextProtos: protocols(),
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			inspect(hello)
 			config := c.newTLS()
 			config.ClientAuth = tls.RequireAndVerifyClientCert
 			config.ClientCAs = config.RootCAs

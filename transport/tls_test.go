@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 
 	"github.com/quic-go/quic-go"
 )
@@ -31,7 +30,7 @@ func TestRejectionBeforeStreamOpens(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(t *testing.T, lab *lab) {
-				config, err := credentials(t, lab.pki, "n1").serverTLS().GetConfigForClient(nil)
+				config, err := credentials(t, lab.pki, "n1").serverTLS(func(*tls.ClientHelloInfo) {}).GetConfigForClient(nil)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -46,7 +45,7 @@ func TestRejectionBeforeStreamOpens(t *testing.T) {
 
 				_, err = lab.start("fe1", Config{}).Replica("n1").Status(t.Context())
 				mentions(t, kind(t, err, cluster.NotApplied), test.want)
-				if _, got := errors.AsType[*replica.CertificateRejection](err); got != test.isCertificateRejection {
+				if _, got := errors.AsType[*cluster.CertificateRejection](err); got != test.isCertificateRejection {
 					t.Errorf("%v is a CertificateRejection: got %t, want %t", err, got, test.isCertificateRejection)
 				}
 			})
@@ -60,7 +59,7 @@ func TestRevocationDuringCall(t *testing.T) {
 	for _, isRemote := range []bool{true, false} {
 		closed := &quic.ApplicationError{Remote: isRemote, ErrorCode: connectionClosed, ErrorMessage: newCertificateAdvice + "n1"}
 		err := kind(t, callError(t.Context(), cluster.UnknownOutcome, closed), cluster.UnknownOutcome)
-		if _, got := errors.AsType[*replica.CertificateRejection](err); got != isRemote {
+		if _, got := errors.AsType[*cluster.CertificateRejection](err); got != isRemote {
 			t.Errorf("%v is a CertificateRejection: got %t, want %t", err, got, isRemote)
 		}
 	}

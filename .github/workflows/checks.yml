@@ -39,7 +39,7 @@ jobs:
       - run: apt-get update && apt-get install --yes --no-install-recommends eslint node-typescript
       - run: make lint
 
-  # These stages need only Go and git.
+  # These stages need only Go.
   go:
     name: ${{ matrix.stage }}
     runs-on: ubuntu-latest
@@ -47,11 +47,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [check-generated, lint-rest, test-long, test-simulation, test-e2e-release]
+        stage: [check-generated, lint-rest, test-long, test-simulation]
     steps:
       - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0 # the releases are built from their commits
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
@@ -77,12 +75,13 @@ jobs:
           - test-e2e-faults
           - test-e2e-manual
           - test-e2e-mirror
+          - test-e2e-release
           - test-e2e-sweep
           - test-e2e-systemd
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0
+          fetch-depth: 0 # the releases are built from their commits
       - run: git config --system --add safe.directory "$PWD" # the checkout belongs to another user
       - run: |
           export PATH=$PATH:/opt/usr/bin:/opt/usr/sbin

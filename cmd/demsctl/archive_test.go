@@ -45,7 +45,6 @@ func newPastSeason(t *testing.T) pastSeason {
 	s.getenv = environment(t, s.frontEnd, "DEMS_USER", "TORM0001")
 
 	for _, line := range []string{
-		"cluster upgrade --yes",
 		`event add seminar/TOR:gala --date 2025-05-10 --capacity 9 --seats-per-customer 4 --title '=Gala, "live"'`,
 		"event add seminar/TORM010625 --capacity 2",
 		"event add seminar/TOR:next --date 2098-01-01 --capacity 9",

@@ -13,8 +13,8 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"dems"
 	"dems/cmd/internal/cli"
+	"dems/internal/stored/bookmark"
 )
 
 const (
@@ -49,7 +49,7 @@ func changesHandler(cluster string, asked func(query string)) http.Handler {
 		w.Header().Set("Dems-Position", "9.0")
 
 		lines := strings.SplitAfter(someChanges, "\n")
-		after, _ := dems.ParsePosition(request.URL.Query().Get("after"))
+		after, _, _ := bookmark.Parse(request.URL.Query().Get("after"))
 		fmt.Fprint(w, strings.Join(lines[min(after.Index, 3):], ""))
 	})
 }
@@ -175,7 +175,11 @@ func (r *webhookReceiver) expect(t *testing.T, indexes ...int) {
 
 	for _, index := range indexes {
 		want := fmt.Sprintf("%s_%d_0 %s", someCluster, index, strings.SplitAfter(someChanges, "\n")[index-1])
-		want += []string{"0.4294967295", "1.0", "2.0"}[index-1] + " " + someCluster + "\n"
+		want += []string{ // the relay computes the bookmark of each change that it has delivered
+			"0.4294967295 " + someCluster,
+			"1.0 " + someCluster + " # bookmark=1.0-00112233b6639168dccf",
+			"2.0 " + someCluster + " # bookmark=2.0-0011223317d6e5d4c1cb",
+		}[index-1] + "\n"
 		if got := <-r.got; got != want {
 			t.Errorf("got\n%swant\n%s", got, want)
 		}

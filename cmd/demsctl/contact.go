@@ -21,9 +21,7 @@ func contactCommand(p *cli.Program) *cobra.Command {
 		Use:   "contact",
 		Short: "View, change, find and erase customers' names and email addresses",
 		Long: `A contact has a customer's name, email address, or both. Managers have access to all contacts.
-Customers can view and erase their own, and change their name; they can omit CUSTOMER.
-
-Contacts require feature level 10.`,
+Customers can view and erase their own, and change their name; they can omit CUSTOMER.`,
 		Example: "  demsctl --user TORM2345 contact find lee",
 	}
 	command.AddCommand(contactShowCommand(p), contactPutCommand(p), contactEraseCommand(p), contactFindCommand(p), contactPruneCommand(p))

@@ -11,7 +11,7 @@ import (
 func TestPruneSparesAGuestWhoBooksAfterThePreview(t *testing.T) {
 	t.Parallel()
 	frontEnd := newFrontEnd(t)
-	b := boxOfficeAt(t, frontEnd.URL).raised()
+	b := boxOfficeAt(t, frontEnd.URL)
 	b.run(cli.ExitDone, "event add seminar/TOR:late --date 2099-12-31 --capacity 9", "")
 	b.run(cli.ExitDone, "contact put TORC:1 --name Ann", "")
 	b.run(cli.ExitDone, "contact put TORC:2 --name Bob", "")

@@ -11,7 +11,7 @@ import (
 
 func TestDashMeansStandardOutput(t *testing.T) {
 	t.Chdir(t.TempDir())
-	b := newBoxOffice(t).raised()
+	b := newBoxOffice(t)
 
 	backup, _ := b.run(cli.ExitDone, "snapshot save -", "")
 	if err := os.WriteFile("tonight.backup", []byte(backup), 0o600); err != nil {

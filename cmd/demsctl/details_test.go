@@ -9,19 +9,17 @@ import (
 	"dems/cmd/internal/cli"
 )
 
-// raised returns the environment of a manager in Toronto, in a new cluster of level 2.
-func raised(t *testing.T) func(string) string {
+// managerEnvironment returns the environment of a manager in Toronto, in a new cluster.
+func managerEnvironment(t *testing.T) func(string) string {
 	t.Helper()
-	getenv := environment(t, newFrontEnd(t), "DEMS_USER", "TORM0001")
-	wantRun(t, getenv, "", cli.ExitDone, "cluster", "upgrade", "--yes")
-	return getenv
+	return environment(t, newFrontEnd(t), "DEMS_USER", "TORM0001")
 }
 
 func TestTitlesStayText(t *testing.T) {
 	for _, title := range []string{
 		"=1+1", "<script>", `Café "Zoë"; 東京`, "“Hamlet”, Zoë’s cut", "~/100%s #1", "東京\u3000👩\u200d🔬\u00a0!",
 	} {
-		getenv := raised(t)
+		getenv := managerEnvironment(t)
 		output := wantRun(t, getenv, "event add seminar/TORM100519 --capacity 1 --title '"+title+"'", cli.ExitDone, "shell")
 		wantText(t, output, " "+title+"\n")
 

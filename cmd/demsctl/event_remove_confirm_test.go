@@ -19,7 +19,6 @@ func newSoldPlay(t *testing.T) *theatre {
 	s := &theatre{t: t, frontEnd: newFrontEnd(t)}
 	s.getenv = environment(t, s.frontEnd, "DEMS_USER", "TORM0001")
 	for _, line := range []string{
-		"cluster upgrade --yes",
 		"event add seminar/TOR:hamlet --title Hamlet --date 2098-01-01 --capacity 9 --seats-per-customer 4",
 		"event add seminar/TOR:next --title Hamlet --date 2098-01-02 --capacity 3",
 		"event add seminar/TOR:large --date 2098-01-03 --capacity 9",

@@ -44,26 +44,20 @@ func TestExportShowsWhatTheCallerMaySee(t *testing.T) {
 	t.Parallel()
 	const toronto, montreal = "TORM040331,seminar,3,,,,,,,,\n", "MTLM050331,seminar,4,,,,,,,,\n"
 
-	for level, b := range []*boxOffice{newBoxOffice(t), newRealBoxOffice(t)} {
-		t.Logf("level %d", level+1)
-		b.run(cli.ExitDone, "import -", eventHeader+toronto)
-		b.as("MTLM0001").run(cli.ExitDone, "import -", eventHeader+montreal)
-		operator := b.as("")
+	b := newRealBoxOffice(t)
+	b.run(cli.ExitDone, "import -", eventHeader+toronto)
+	b.as("MTLM0001").run(cli.ExitDone, "import -", eventHeader+montreal)
+	operator := b.as("")
 
-		all, _ := operator.run(cli.ExitDone, "export events", "")
-		if !strings.Contains(all, toronto) || !strings.Contains(all, montreal) {
-			t.Errorf("an operator gets\n%s", all)
-		}
-		if level == 0 {
-			operator.expect(cli.ExitRefused, "export bookings", "", "")
-		} else {
-			operator.expect(cli.ExitDone, "export events MTLM050331 seminar", "", eventHeader+montreal)
-			operator.expect(cli.ExitRefused, "export events conference/MTLM050331 --bom", "", "")
-		}
-
-		b.expect(cli.ExitDone, "export events", "", eventHeader+toronto)
-		b.expect(cli.ExitRefused, "export bookings seminar/MTLM050331", "", "")
-		b.expect(cli.ExitRefused, "export bookings seminar/TORM050331", "", "")
-		b.expect(cli.ExitUsage, "export events --format ods", "", "")
+	all, _ := operator.run(cli.ExitDone, "export events", "")
+	if !strings.Contains(all, toronto) || !strings.Contains(all, montreal) {
+		t.Errorf("an operator gets\n%s", all)
 	}
+	operator.expect(cli.ExitDone, "export events MTLM050331 seminar", "", eventHeader+montreal)
+	operator.expect(cli.ExitRefused, "export events conference/MTLM050331 --bom", "", "")
+
+	b.expect(cli.ExitDone, "export events", "", eventHeader+toronto)
+	b.expect(cli.ExitRefused, "export bookings seminar/MTLM050331", "", "")
+	b.expect(cli.ExitRefused, "export bookings seminar/TORM050331", "", "")
+	b.expect(cli.ExitUsage, "export events --format ods", "", "")
 }

@@ -106,7 +106,7 @@ func TestRandomStatesSurviveExportAndImport(t *testing.T) {
 	for seed := range uint64(testscale.Of(4, 200)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			sales, hasFormerType := drawSales(rand.New(rand.NewPCG(seed, 0)))
-			source := newBoxOffice(t).raised()
+			source := newBoxOffice(t)
 			source.run(cli.ExitDone, "import -", sales)
 			want, plans := source.contents(), source.exported("plans", "ndjson")
 			if hasFormerType {
@@ -118,7 +118,7 @@ func TestRandomStatesSurviveExportAndImport(t *testing.T) {
 				ways[format] = []string{plans, source.exported("events", format), source.exported("bookings", format)}
 			}
 			for way, files := range ways {
-				target, said := newBoxOffice(t).raised(), ""
+				target, said := newBoxOffice(t), ""
 				for _, file := range files {
 					said = target.says(cli.ExitDone, "import -", file)
 				}
@@ -186,7 +186,7 @@ func TestOnlyOwnFilesMayHaveFormerTypes(t *testing.T) {
 			"seminar,TORE040331,,,TORC:ann,a,,,1,,Early\nseminar,TORE040331,,,TORC:ann,a,,,2,,Adult": cli.ExitDone,
 		"Customer,Event,Type,Order ID,ticketType\n" + row + "a,Early": cli.ExitRefused,
 	} {
-		b := newBoxOffice(t).raised()
+		b := newBoxOffice(t)
 		b.run(cli.ExitDone, "event add "+pan+" --capacity 9 --seats-per-customer 9 --ticket-types Adult", "")
 		b.run(want, "import -", file)
 		if state := b.contents(); !strings.Contains(state, `["Adult"]`) || strings.Contains(state, `["Early","Adult"]`) != (want == cli.ExitDone) {
@@ -199,7 +199,7 @@ func TestImportWarnsOfGuestsUnderOtherGeneratedIDs(t *testing.T) {
 	t.Parallel()
 
 	const line, list = "import - --set event=" + pan + " --column ", "Name,Email\nAnn,ann@example.org\n"
-	b := newBoxOffice(t).raised()
+	b := newBoxOffice(t)
 	b.run(cli.ExitDone, "event add "+pan+" --capacity 9", "")
 
 	for _, c := range []struct {
@@ -221,7 +221,7 @@ func TestAdviceKeepsTheGeneratedIDsInAnotherCity(t *testing.T) {
 	t.Parallel()
 
 	const line, list = "--user MTLM0001 import - --set event=" + pan, "Name,Email\nAnn,ann@example.org\n"
-	b := newBoxOffice(t).raised()
+	b := newBoxOffice(t)
 	b.run(cli.ExitDone, "event add "+pan+" --capacity 9", "")
 	b.run(cli.ExitDone, line+" --column Name=person", list)
 
@@ -234,7 +234,7 @@ func TestInterruptedImportRestoresTheListOfTypes(t *testing.T) {
 	t.Parallel()
 
 	const event = "event add " + pan + " --capacity 9 --seats-per-customer 9 --ticket-types "
-	source := newBoxOffice(t).raised()
+	source := newBoxOffice(t)
 	for _, line := range []string{
 		event + "Adult,Early", "order put a --customer TORC:1 " + pan + "=2 --ticket-types Early,Adult",
 		"order put a --customer TORC:2 " + pan + " --ticket-types Early", event + "Adult,Child",
@@ -244,7 +244,7 @@ func TestInterruptedImportRestoresTheListOfTypes(t *testing.T) {
 	want, file := source.contents(), source.exported("bookings", "csv")
 
 	for changes := 1; changes <= 3; changes++ { // the list and two orders
-		target := newRealBoxOffice(t) // a dry run needs the level, which a fake does not report
+		target := newBoxOffice(t)
 		target.run(cli.ExitDone, event+"Adult,Child", "")
 		target.says(cli.ExitDone, "import - --dry-run", file, "no longer lists (Early at "+pan+")", "2 booked")
 

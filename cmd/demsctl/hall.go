@@ -6,44 +6,11 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
-	"dems/internal/feature"
 	"dems/internal/importing/importer"
 	"dems/internal/seating"
 )
 
 // This file contains the checks and notes of event add and event show that concern an event's seating plan.
-
-// keepLimit preserves a deliberately low capacity when asked assigns a seating plan. Below feature level 5, the cluster
-// would recalculate the capacity from the plan. So if the event's capacity is lower than the number of seats in its
-// current plan and categories, keepLimit adds that capacity to asked.
-func keepLimit(ctx context.Context, api *client.Client, asked *dems.Command) error {
-	if asked.Patch == nil || asked.Patch.Details.Plan == "" || asked.Capacity != 0 || asked.CapacityFollows {
-		return nil
-	}
-
-	registry, err := api.Registry(ctx)
-	if err != nil {
-		return err
-	}
-	if feature.Has(cli.LevelOf(registry), feature.Ushering) {
-		return nil
-	}
-
-	present, err := api.Do(ctx, dems.Command{Op: dems.GetEvent, Event: asked.Event})
-	if cli.ExitStatus(err) == cli.ExitRefused { // the event is new, or the request itself will be rejected
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-
-	event := &present.Event
-	layout, err := layoutOf(ctx, api, event.Plan)
-	if err == nil && event.Capacity < layout.SeatsWith(event.Categories.All()) {
-		asked.Capacity = event.Capacity
-	}
-	return err
-}
 
 // layoutOf fetches and compiles the seating plan id. It returns nil if id is empty.
 func layoutOf(ctx context.Context, api *client.Client, id dems.PlanID) (*seating.Plan, error) {

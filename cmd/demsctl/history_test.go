@@ -11,35 +11,25 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cluster"
 	"dems/cmd/internal/cli"
-	"dems/test/fakecluster"
 )
 
 func TestHistoryTrim(t *testing.T) {
 	for name, test := range map[string]struct {
 		arguments []string
-		level1    bool
 		status    int
 		says      string
 	}{
-		"no time":     {[]string{"--yes"}, false, cli.ExitUsage, "--before is required, for example"},
-		"day first":   {[]string{"--before", "31.01.2020", "--yes"}, false, cli.ExitUsage, "year first"},
-		"no --yes":    {[]string{"--before", "2020-01-31 6pm UTC"}, false, cli.ExitUsage, "before 2020-01-31T18:00:00Z"},
-		"in an hour":  {[]string{"--before", "2000-01-01T01:00Z"}, false, cli.ExitUsage, "in the future, so this means all history"},
-		"exact":       {[]string{"--before", "2020-01-31T18:00:00.073Z"}, false, cli.ExitUsage, "18:00:00.073Z"},
-		"a typo":      {[]string{"--before", "2099-01-31", "--yes"}, false, cli.ExitUsage, "is in the future"},
-		"at level 1":  {[]string{"--before", "90d", "--yes"}, true, cli.ExitRefused, "upgrade_required"},
-		"nothing old": {[]string{"--before", "90 days ago", "--yes"}, false, cli.ExitDone, "Nothing was deleted"},
+		"no time":     {[]string{"--yes"}, cli.ExitUsage, "--before is required, for example"},
+		"day first":   {[]string{"--before", "31.01.2020", "--yes"}, cli.ExitUsage, "year first"},
+		"no --yes":    {[]string{"--before", "2020-01-31 6pm UTC"}, cli.ExitUsage, "before 2020-01-31T18:00:00Z"},
+		"in an hour":  {[]string{"--before", "2000-01-01T01:00Z"}, cli.ExitUsage, "in the future, so this means all history"},
+		"exact":       {[]string{"--before", "2020-01-31T18:00:00.073Z"}, cli.ExitUsage, "18:00:00.073Z"},
+		"a typo":      {[]string{"--before", "2099-01-31", "--yes"}, cli.ExitUsage, "is in the future"},
+		"nothing old": {[]string{"--before", "90 days ago", "--yes"}, cli.ExitDone, "Nothing was deleted"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			fake, frontEnd := fakecluster.New(t)
-			if !test.level1 {
-				if _, err := fake.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-					t.Fatal(err)
-				}
-			}
-
+			frontEnd := newFrontEnd(t)
 			synctest.Test(t, func(t *testing.T) {
 				var output strings.Builder
 				arguments := append([]string{"history", "trim"}, test.arguments...)
@@ -56,7 +46,7 @@ func TestTrimSaysWhatIsGone(t *testing.T) {
 	var page strings.Builder
 	writeTrimmed(&page, &client.Trimmed{
 		Before: time.Date(2020, 1, 31, 0, 0, 0, 0, time.UTC), Segments: 2, Records: 70, Level1Records: 5,
-		After: dems.Position{Index: 812, Place: 17}, Oldest: time.Date(2020, 1, 30, 9, 0, 0, 0, time.UTC),
+		After: dems.Position{Index: 812, Offset: 17}, Oldest: time.Date(2020, 1, 30, 9, 0, 0, 0, time.UTC),
 	})
 
 	want := "Trimmed: the history before 2020-01-31T00:00:00Z\nSEGMENTS\t2\nRECORDS\t70\nLEVEL-1 RECORDS\t5\n" +

@@ -6,9 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dems/cluster"
 	"dems/cmd/internal/cli"
-	"dems/node"
 	"dems/test/testcluster"
 )
 
@@ -164,22 +162,6 @@ func TestImportRebuildsTheOrdersOfTheClustersExport(t *testing.T) {
 	stdout, _ := other.run(cli.ExitRefused, "import -", part)
 	wantText(t, stdout, "already_held: TORC0005 holds 1 seat (stalls) in order cart")
 	other.expect(cli.ExitDone, "import -", part+rest, "Imported: 2 booked.\n")
-}
-
-func TestSeveralSeatsNeedLevel3(t *testing.T) {
-	t.Parallel()
-
-	atLevel2 := func(config *node.Config) { config.Level = cluster.Level2 }
-	b := boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1, Change: atLevel2}).FrontEnd().URL)
-	b.expect(cli.ExitDone, "import -", "event,seats,seatsPerCustomer,paid\nseminar/TORM040331,9,1,no", "Imported: 1 created.\n")
-
-	const foreign = "customer,event,Seats,Order ID\nTORC0001,seminar/TORM040331,1,77\n"
-	b.expect(cli.ExitDone, "import -", foreign, "Imported: 1 booked.\n")
-	b.as("MTLM0001").expect(cli.ExitDone, "import -", foreign, "Imported: 1 unchanged.\n")
-
-	stdout, _ := b.run(cli.ExitRefused, "import -", partyHeader+"TORC0002,TORM040331,seminar,4,,\nTORC0003,TORM040331,seminar,1,,a\n")
-	wantText(t, stdout, "upgrade_required: More than one seat for a customer needs level 3")
-	wantText(t, stdout, "upgrade_required: An order needs level 3")
 }
 
 func TestImportWithoutCategorySuggestsSet(t *testing.T) {

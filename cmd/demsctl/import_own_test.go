@@ -8,11 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dems/cluster"
 	"dems/cmd/internal/cli"
 	"dems/internal/wait"
-	"dems/node"
-	"dems/test/testcluster"
 )
 
 // festival has what organisers' files have: unknown headings and types, no year, no seats, events that share a slot,
@@ -119,26 +116,6 @@ func (b *boxOffice) waitBrowsed(id string) {
 			b.t.Fatalf("%s is not in\n%s", id, page)
 		}
 	}
-}
-
-func TestImportAtLevel2SaysWhatNeedsLevel3(t *testing.T) {
-	t.Parallel()
-
-	atLevel2 := func(config *node.Config) { config.Level = cluster.Level2 }
-	b := boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1, Change: atLevel2}).FrontEnd().URL)
-	const line, header = "import - --type seminar --capacity 3", "date,time,title,venue,end date\n"
-
-	b.run(cli.ExitDone, line, header+"2031-03-04,18:00,Chess club,East,\n")
-	b.run(cli.ExitDone, "book seminar/TORE040331 --customer TORC0001", "")
-
-	for _, line := range []string{line + " --dry-run", line} {
-		stdout, _ := b.run(cli.ExitRefused, line, header+"2031-03-04,20:00,Film night,West,\n2031-03-05,9:00,Fair,,2031-03-06\n")
-		wantText(t, stdout, `upgrade_required: The slot has seminar/TORE040331 ("Chess club" at 18:00 in "East"), `+
-			"and a second event in it needs level 3")
-		wantText(t, stdout, "upgrade_required: An event of several days needs level 3")
-	}
-
-	b.raised().expect(cli.ExitDone, line, header+"2031-03-04,20:00,Film night,West,\n", "Imported: 1 created.\n")
 }
 
 func TestImportSuggestsNoCommandThatImportsNothing(t *testing.T) {

@@ -10,11 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"dems/cluster"
 	"dems/cmd/demsctl/internal/sheets"
 	"dems/cmd/internal/cli"
 	"dems/internal/importing/importer"
-	"dems/node"
 	"dems/test/testcluster"
 )
 
@@ -24,21 +22,16 @@ type boxOffice struct {
 	variables map[string]string
 }
 
-// newBoxOffice returns a cluster at level 1 with the manager TORM2345.
+// newBoxOffice returns a fake cluster with the manager TORM2345.
 func newBoxOffice(t *testing.T) *boxOffice { return boxOfficeAt(t, newFrontEnd(t).URL) }
 
 func boxOfficeAt(t *testing.T, url string) *boxOffice {
 	return &boxOffice{t, map[string]string{"DEMS_ENDPOINTS": url, "DEMS_LOG_DIR": "none", "DEMS_USER": "TORM2345"}}
 }
 
-// newRealBoxOffice returns a cluster of one real node at level 2.
+// newRealBoxOffice returns a cluster of one real node.
 func newRealBoxOffice(t *testing.T) *boxOffice {
 	return boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1}).FrontEnd().URL)
-}
-
-func (b *boxOffice) raised() *boxOffice {
-	b.run(cli.ExitDone, "cluster upgrade --yes", "")
-	return b
 }
 
 func (b *boxOffice) as(user string) *boxOffice {
@@ -73,7 +66,7 @@ func (b *boxOffice) expect(status int, line, stdin, want string) {
 const eventHeader = "eventID,eventType,capacity,title,venue,description,startTime,endTime,opens,closes,offerSeconds\n"
 
 func TestImportComparesWithThePresentState(t *testing.T) {
-	b := newBoxOffice(t).raised()
+	b := newBoxOffice(t)
 	const first = "date,time,seats,title,room,price\n2031-03-04,7:00 PM,30,Jazz,Hall,5\n2031-03-05,9:00,,Yoga,,\n"
 	const second = "event,seats,title,room\nTORE040331,40,,Cellar\nTORM050331,,Yoga,\n"
 
@@ -185,30 +178,17 @@ func TestImportOfLinesRepeatsOnlyUnderTheirKeys(t *testing.T) {
 	wantText(t, stdout, "Imported: 1 done, 1 unchanged, 1 refused.\n")
 }
 
-func TestImportOfDetailsAtLevel1NamesTheUpgrade(t *testing.T) {
-	stdout, _ := newBoxOffice(t).run(cli.ExitRefused, "import - --type seminar --capacity 3",
-		"event,title\nTORM040331,Jazz\nTORA040331,\n")
-
-	wantText(t, stdout, "row 2: refused seminar/TORM040331: upgrade_required: ")
-	wantText(t, stdout, "Imported: 1 created, 1 refused.\n")
-}
-
 func TestDryRunForeseesRefusals(t *testing.T) {
 	t.Parallel()
 
-	const line, table = "import - --type seminar --capacity 3 --dry-run", "event,title\nTORM040331,Jazz\nTORA040331,\n"
-	atLevel1 := func(config *node.Config) { config.Level = cluster.Level1 }
-	b := boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1, Change: atLevel1}).FrontEnd().URL)
+	const line = "import - --type seminar --capacity 3 --dry-run"
+	b := newRealBoxOffice(t)
 
-	stdout, _ := b.run(cli.ExitRefused, line, table)
-	wantText(t, stdout, "row 2: refused seminar/TORM040331: upgrade_required: ")
-	wantText(t, stdout, "It would be: 1 created, 1 refused.\n")
-
-	stdout, _ = b.as("TORC0001").run(cli.ExitRefused, line, "customer,event\nTORC0001,TORA040331\nTORC0002,TORA040331\n")
+	stdout, _ := b.as("TORC0001").run(cli.ExitRefused, line, "customer,event\nTORC0001,TORA040331\nTORC0002,TORA040331\n")
 	wantText(t, stdout, "row 3: refused seminar/TORA040331 for TORC0002: forbidden_customer: ")
 	wantText(t, stdout, "unknown; it may be: 1 booked, 1 refused.\n")
 
-	b = b.raised().as("MTLM0001")
+	b = b.as("MTLM0001")
 	b.run(cli.ExitDone, line, "event,title\nMTLM040331,Jazz\n")
 
 	b.run(cli.ExitDone, "event add seminar/MTLM040331 --capacity 3 --opens 2031-02-01T00:00:00Z", "")
@@ -228,13 +208,10 @@ func manyEvents() string {
 func TestImportOfManyEventsComparesThemAll(t *testing.T) {
 	t.Parallel()
 
-	for level, b := range []*boxOffice{newBoxOffice(t), newRealBoxOffice(t)} {
-		t.Logf("level %d", level+1)
-
-		b.expect(cli.ExitDone, "import - --type seminar --capacity 3", manyEvents(), "Imported: 64 created.\n")
-		b.run(cli.ExitDone, "event add seminar/TORE040340 --capacity 4", "")
-		b.expect(cli.ExitDone, "import - --type seminar --capacity 3", manyEvents(), "Imported: 1 updated, 63 unchanged.\n")
-	}
+	b := newRealBoxOffice(t)
+	b.expect(cli.ExitDone, "import - --type seminar --capacity 3", manyEvents(), "Imported: 64 created.\n")
+	b.run(cli.ExitDone, "event add seminar/TORE040340 --capacity 4", "")
+	b.expect(cli.ExitDone, "import - --type seminar --capacity 3", manyEvents(), "Imported: 1 updated, 63 unchanged.\n")
 }
 
 // batchStopper fails every batch stream before it is sent.

@@ -44,7 +44,8 @@ func TestFollowIncidents(t *testing.T) {
 			}
 		}
 		var complaints bytes.Buffer
-		arguments := []string{"incidents", "--follow", "--interval", "1ms", "-o", output}
+		const afterTheRaise = "7" // the cluster's first incident is the raise to its level, at sequence 6
+		arguments := []string{"incidents", "--follow", "--from", afterTheRaise, "--interval", "1ms", "-o", output}
 		if status := run(ctx, arguments, nil, written, &complaints, environment(t, frontEnd)); status != 0 || complaints.Len() > 0 {
 			t.Errorf("%s: exit status %d: %s", output, status, complaints.String())
 		}

@@ -4,7 +4,6 @@ import (
 	"archive/zip"
 	"bytes"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -106,30 +105,4 @@ func TestVersionAsJSON(t *testing.T) {
 	got := wantRun(t, emptyEnvironment, "", cli.ExitDone, "version", "-o", "json")
 	wantText(t, got, `{"version":"`+commandline.Version(version)+`","revision":"`)
 	wantText(t, got, `","go":"`+runtime.Version()+`"}`)
-}
-
-func TestLegacyBenchFlags(t *testing.T) {
-	frontEnd := newFrontEnd(t)
-	line := "bench --hot --keys=false --operations 5 --connections 1 --warmup 0s"
-	got := wantRun(t, environment(t, frontEnd), "", cli.ExitDone, strings.Fields(line)...)
-	for _, want := range []string{"--hot is deprecated: use --events 1", "--keys is deprecated", ", 1 events"} {
-		wantText(t, got, want)
-	}
-
-	keyless := 0
-	for _, request := range frontEnd.Requests() {
-		if request.Method == http.MethodPost && request.Key == "" {
-			keyless++
-		}
-	}
-	if keyless < 5 {
-		t.Errorf("%d bookings had no key", keyless)
-	}
-}
-
-func TestBenchReportsKeys(t *testing.T) {
-	for flags, want := range map[string]string{"": `"keys":true`, "--keys=false": `"keys":false`} {
-		line := "bench -o json --events 1 --operations 5 --connections 1 --warmup 0s " + flags
-		wantText(t, wantRun(t, environment(t, newFrontEnd(t)), "", cli.ExitDone, strings.Fields(line)...), want)
-	}
 }

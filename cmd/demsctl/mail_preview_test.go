@@ -28,7 +28,6 @@ func newWaitingList(t *testing.T) mailDesk {
 	frontEnd := newMailFrontEnd(t)
 	d := mailDesk{T: t, url: frontEnd.URL, getenv: environment(t, frontEnd, "DEMS_USER", "TORM2345")}
 	for _, line := range []string{
-		"cluster upgrade --yes",
 		"mail start",
 		"event add seminar/TOR:a --date 2099-12-31 --capacity 1 --venue 'East hall' --offer-seconds 3600 --seats-per-customer 2",
 		"contact put TORC:1 --email ann@example.org",

@@ -18,7 +18,7 @@ import (
 func newMailFrontEnd(t *testing.T) *fakecluster.FrontEnd {
 	cluster, _ := fakecluster.New(t)
 	mailer := mail.New(mail.Config{Transport: testmail.Start(t, testmail.Config{}).Client()})
-	server := httptest.NewServer(rest.NewHandler(cluster.WithLevel(), rest.Config{Mailer: mailer, FrontEndID: "fe1"}))
+	server := httptest.NewServer(rest.NewHandler(cluster, rest.Config{Mailer: mailer, FrontEndID: "fe1"}))
 	t.Cleanup(server.Close)
 	return &fakecluster.FrontEnd{URL: server.URL}
 }
@@ -46,7 +46,6 @@ func TestHintsAboutEmail(t *testing.T) {
 		line, says, omits string
 		status            int
 	}{
-		{line: "cluster upgrade --yes"},
 		{line: "event add seminar/TOR:a --date 2099-12-31 --capacity 9"},
 		{line: "contact put TORC:1 --email bob@example.org", omits: "mail resend"},
 		{line: "mail start"},
@@ -74,7 +73,7 @@ func TestHintsAboutEmail(t *testing.T) {
 
 func TestImportStopsIfItCannotTellWhetherMailIsOn(t *testing.T) {
 	cluster, _ := fakecluster.New(t)
-	frontEnd := rest.NewHandler(cluster.WithLevel(), rest.Config{})
+	frontEnd := rest.NewHandler(cluster, rest.Config{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/v1/mail" {
 			frontEnd.ServeHTTP(w, r)
@@ -87,7 +86,6 @@ func TestImportStopsIfItCannotTellWhetherMailIsOn(t *testing.T) {
 	t.Cleanup(server.Close)
 
 	getenv := environment(t, &fakecluster.FrontEnd{URL: server.URL}, "DEMS_USER", "TORM2345")
-	wantRun(t, getenv, "", cli.ExitDone, splitWords("cluster upgrade --yes")...)
 	wantRun(t, getenv, "", cli.ExitDone, splitWords("event add seminar/TOR:a --date 2099-12-31 --capacity 9")...)
 	wantRun(t, getenv, "Customer\nTORC:1\n", cli.ExitUnavailable, splitWords("import - --set event=seminar/TOR:a --timeout 1s")...)
 }
@@ -95,7 +93,7 @@ func TestImportStopsIfItCannotTellWhetherMailIsOn(t *testing.T) {
 func TestImportWarnsThatACorrectedAddressGetsNoTicket(t *testing.T) {
 	const importIt = "import - --set event=seminar/TOR:a --contacts --column Email=person"
 	getenv := environment(t, newMailFrontEnd(t), "DEMS_USER", "TORM2345")
-	for _, line := range []string{"cluster upgrade --yes", "event add seminar/TOR:a --date 2099-12-31 --capacity 9", "mail start"} {
+	for _, line := range []string{"event add seminar/TOR:a --date 2099-12-31 --capacity 9", "mail start"} {
 		wantRun(t, getenv, "", cli.ExitDone, splitWords(line)...)
 	}
 	wantRun(t, getenv, "Name,Email\nAnn Lee,ann@exmaple.org\n", cli.ExitDone, splitWords(importIt)...)

@@ -10,7 +10,6 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
-	"dems/internal/feature"
 )
 
 // namesTimeout is how long output waits for its customers' names.
@@ -22,7 +21,6 @@ type names struct {
 	api *client.Client
 
 	isWanted bool // it becomes false after a failure, so that each page does not wait again
-	hasLevel bool // the cluster is known to have contacts
 }
 
 func newNames(p *cli.Program, api *client.Client) *names {
@@ -71,30 +69,16 @@ func customerIn(line string) dems.UserID {
 }
 
 // read returns the contacts of customers. A failure is only a note, because the command itself has succeeded.
-func (n *names) read(ctx context.Context, customers []dems.UserID) (contacts cli.Contacts) {
+func (n *names) read(ctx context.Context, customers []dems.UserID) cli.Contacts {
 	ctx, cancel := context.WithTimeout(ctx, namesTimeout)
 	defer cancel()
 
-	err := n.checkLevel(ctx)
-	if n.hasLevel {
-		contacts, err = cli.ReadContacts(ctx, n.api, customers)
-	}
+	contacts, err := cli.ReadContacts(ctx, n.api, customers)
 	if err != nil {
 		n.p.Note("the customers' names are missing, because they could not be read: " + err.Error())
 	}
-	n.isWanted = n.hasLevel && err == nil
+	n.isWanted = err == nil
 	return contacts
-}
-
-// checkLevel sets n.hasLevel. Asking an older cluster for contacts would add a failure to the user's log each time.
-func (n *names) checkLevel(ctx context.Context) error {
-	if n.hasLevel {
-		return nil
-	}
-
-	registry, err := n.api.Registry(ctx)
-	n.hasLevel = err == nil && feature.Has(cli.LevelOf(registry), feature.Contacts)
-	return err
 }
 
 // showsNames reports whether the result of op gets names. A sale or a cancellation does not, because the user has just

@@ -13,7 +13,6 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/cmd/internal/cli"
-	"dems/internal/feature"
 )
 
 func clusterAddCommand(p *cli.Program) *cobra.Command {
@@ -125,7 +124,7 @@ func putNode(p *cli.Program, ctx context.Context, id cluster.NodeID, address str
 		return nil, nil, err
 	}
 	view, err := api.ClusterStatus(ctx)
-	if err == nil && feature.Has(view.Level, feature.Topology) { // below that level, PutNode fails and advises an upgrade
+	if err == nil {
 		err = check(&change, view)
 	}
 	if err != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -46,9 +47,6 @@ func TestChangesWaitOnlyWhileThatHelps(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fake, frontEnd := fakecluster.New(t)
-			if _, err := fake.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-				t.Fatal(err)
-			}
 			fake.SetProblems(test.node, cluster.Problem{Code: test.problem, Detail: test.detail})
 			fake.Fail(slices.Repeat([]dems.Code{dems.UnsafeChange}, test.refusals)...)
 
@@ -68,11 +66,11 @@ func TestChangesWaitOnlyWhileThatHelps(t *testing.T) {
 
 func TestNoUpgradeIsDueBesideAnOldNode(t *testing.T) {
 	var page strings.Builder
-	writeLevel(&page, &client.ClusterView{Status: cluster.Status{Level: cluster.Level1, Nodes: []cluster.NodeView{
-		{ID: "n1", MaxLevel: cluster.Level2}, {ID: "n2", MaxLevel: cluster.Level1},
+	writeLevel(&page, &client.ClusterView{Status: cluster.Status{Level: cluster.Floor, Nodes: []cluster.NodeView{
+		{ID: "n1", MaxLevel: cluster.Floor + 1}, {ID: "n2", MaxLevel: cluster.Floor},
 	}}})
 
-	if page.String() != "\nLevel: 1\nLevel 2 needs the new version on n2.\n" {
+	if page.String() != fmt.Sprintf("\nLevel: %d\nLevel %d needs the new version on n2.\n", cluster.Floor, cluster.Floor+1) {
 		t.Error(page.String())
 	}
 }

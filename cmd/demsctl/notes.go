@@ -56,6 +56,8 @@ func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 				return
 			case problem.Code == cluster.CertificateExpired || strings.HasPrefix(problem.Detail, trouble.CertificateError):
 				return // the node is running at its address, and the problem has the right advice
+			case strings.Contains(problem.Detail, cluster.UpgradeStep):
+				return // likewise
 			case problem.Code == cluster.Unreachable && node.Suffrage == cluster.Voter:
 				unreachable++
 			}
@@ -87,16 +89,6 @@ func noteConversion(p *cli.Program, path string) {
 	if old, err := legacy.OpenBackup(file); err == nil {
 		p.Note(fmt.Sprintf("this is a backup from DEMS %s. The digest shown is for the converted data; the "+
 			"original digest %s was verified.", legacy.Version, old.ID.Digest))
-	}
-}
-
-// noteVoidTickets warns if removing an event issues new tickets for the bookings that it moves. Only feature level 3
-// does that. It is recognisable because Seats is 0 at lower levels, and Tickets is set at higher ones.
-func noteVoidTickets(p *cli.Program, affected []dems.AffectedBody) {
-	isRenewed := func(a dems.AffectedBody) bool { return a.Outcome == dems.Rebooked && a.Seats != 0 && a.Tickets == nil }
-	if slices.ContainsFunc(affected, isRenewed) {
-		p.Note("at feature level 3, seats that are moved get new tickets and the printed ones become invalid, so " +
-			"send the new codes to the customers. After demsctl cluster upgrade, moved tickets keep their codes.")
 	}
 }
 

@@ -20,9 +20,6 @@ import (
 func TestTwoVotersAreNoted(t *testing.T) {
 	for _, flag := range []string{"--wait=true", "--wait=false"} {
 		fake, frontEnd := fakecluster.New(t)
-		if _, err := fake.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-			t.Fatal(err)
-		}
 
 		for _, step := range []struct {
 			command string

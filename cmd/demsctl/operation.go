@@ -225,9 +225,6 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 		if dryRun, _ := command.Flags().GetBool("dry-run"); dryRun && op == dems.AddEvent {
 			return previewUpdate(command.Context(), p, api, &asked)
 		}
-		if err := keepLimit(command.Context(), api, &asked); err != nil {
-			return err
-		}
 		if err := keepTicketTypes(command.Context(), p, api, &asked); err != nil {
 			return err
 		}
@@ -263,7 +260,6 @@ func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems
 			noteRemovalMail(ctx, p, api, &asked)
 		}
 		p.NoteUnknown(result.Unknown)
-		noteVoidTickets(p, result.Affected)
 		noteSeatLimit(p, &asked, result)
 		noteClosingTime(p, &asked, result)
 		noteHall(ctx, p, api, &asked, &result.Event, stated)

@@ -27,7 +27,6 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 		getenv = environment(t, newMailFrontEnd(t))
 	}
 	setup := []string{
-		"cluster upgrade --yes",
 		"--user TORM2345 event add TORM100519 seminar --capacity 3",
 		"--user MTLM0001 event add MTLA110519 conference --capacity 3",
 	}
@@ -60,9 +59,6 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 		setup = append(setup, "--user TORM2345 plan put TOR:stalls stalls.csv",
 			"--user TORM2345 event add seminar/TORE100531 --plan TOR:stalls --seats-per-customer 4",
 			"--user TORC0001 book seminar/TORE100531 --seats 4")
-	}
-	if slices.Contains(arguments, "upgrade") {
-		setup = nil // a raise needs a cluster at a lower level
 	}
 	for _, line := range setup {
 		wantRun(t, getenv, "", cli.ExitDone, splitWords(line+" --log-dir none")...)

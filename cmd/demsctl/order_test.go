@@ -31,7 +31,6 @@ func newTheatre(t *testing.T) *theatre {
 	h.cluster, h.frontEnd = fakecluster.New(t)
 	h.getenv = environment(t, h.frontEnd, "DEMS_USER", "TORM0001")
 
-	h.do(cli.ExitDone, "cluster upgrade --yes")
 	h.do(cli.ExitDone, "event add seminar/TOR:gala --date 2031-02-01 --capacity 5 --seats-per-customer 4 "+
 		"--categories Stalls=4 --categories box=2")
 	h.do(cli.ExitDone, "event add seminar/TORM100531 --capacity 2")

@@ -168,24 +168,21 @@ func TestTableWithPositionsIsDrawn(t *testing.T) {
 	wantText(t, exported, `"positions":[[32,64],[48,64],[96,64],[112,64]]`)
 }
 
-func TestImportedPlanKeepsALimitAtBothLevels(t *testing.T) {
+func TestImportedPlanKeepsALimit(t *testing.T) {
 	const rows = "event,plan,capacity\nseminar/TORE010531,studio,\nseminar/TORE020531,studio,\n" +
 		"seminar/TORE030531,studio,\nseminar/TORE040531,studio,9\n"
 
-	for _, level := range []string{"4", "5"} {
-		h := &theatre{t: t, getenv: environment(t, newFrontEnd(t), "DEMS_USER", "TORM0001")}
-		h.do(cli.ExitDone, "cluster upgrade --yes --to "+level)
-		wantRun(t, h.getenv, studio, cli.ExitDone, "plan", "put", "TOR:studio", "-")
-		wantRun(t, h.getenv, "row,places\nA,1-6", cli.ExitDone, "plan", "put", "TOR:attic", "-")
+	h := &theatre{t: t, getenv: environment(t, newFrontEnd(t), "DEMS_USER", "TORM0001")}
+	wantRun(t, h.getenv, studio, cli.ExitDone, "plan", "put", "TOR:studio", "-")
+	wantRun(t, h.getenv, "row,places\nA,1-6", cli.ExitDone, "plan", "put", "TOR:attic", "-")
 
-		h.do(cli.ExitDone, "event add seminar/TORE010531 --capacity 10 --categories stalls=10,student=4")
-		h.do(cli.ExitDone, "event add seminar/TORE020531 --capacity 5 --plan TOR:attic")
-		h.do(cli.ExitDone, "event add seminar/TORE030531 --plan TOR:attic")
-		h.do(cli.ExitDone, "event add seminar/TORE040531 --capacity 5 --plan TOR:attic")
-		wantRun(t, h.getenv, rows, cli.ExitDone, "import", "-")
+	h.do(cli.ExitDone, "event add seminar/TORE010531 --capacity 10 --categories stalls=10,student=4")
+	h.do(cli.ExitDone, "event add seminar/TORE020531 --capacity 5 --plan TOR:attic")
+	h.do(cli.ExitDone, "event add seminar/TORE030531 --plan TOR:attic")
+	h.do(cli.ExitDone, "event add seminar/TORE040531 --capacity 5 --plan TOR:attic")
+	wantRun(t, h.getenv, rows, cli.ExitDone, "import", "-")
 
-		for id, capacity := range map[string]string{"TORE010531": "10", "TORE020531": "5", "TORE030531": "11", "TORE040531": "9"} {
-			h.says(cli.ExitDone, "event show seminar/"+id, "capacity "+capacity+",", "TOR:studio")
-		}
+	for id, capacity := range map[string]string{"TORE010531": "10", "TORE020531": "5", "TORE030531": "11", "TORE040531": "9"} {
+		h.says(cli.ExitDone, "event show seminar/"+id, "capacity "+capacity+",", "TOR:studio")
 	}
 }

@@ -220,7 +220,7 @@ func TestCursorKeepsTheBookmark(t *testing.T) {
 
 	saved := contentOf(t, r.cursor)
 	if words, _, _ := strings.Cut(saved, " #"); words != "9.0 "+someCluster {
-		t.Errorf("demsctl 0.2.0 cannot read %q", saved)
+		t.Errorf("the cursor %q does not begin with the position and the cluster", saved)
 	}
 
 	for text, want := range map[string]string{strings.Replace(saved, "9.0", "2.0", 1): "2.0", end: end} {
@@ -267,7 +267,7 @@ func followWithAnEmptyTokenFile(t *testing.T) {
 }
 
 func TestRelayFiltersByOwnTypeAndCustomer(t *testing.T) {
-	getenv := raised(t)
+	getenv := managerEnvironment(t)
 	wantRun(t, getenv, `type add play
 event add play/TOR:hamlet --date 2031-01-15 --capacity 2
 event add seminar/TOR:hamlet --date 2031-01-15 --capacity 2

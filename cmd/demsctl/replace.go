@@ -15,7 +15,6 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/cmd/internal/cli"
-	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -193,7 +192,7 @@ func watchNode(ctx context.Context, api *client.Client, id cluster.NodeID) iter.
 	return func(yield func(*cluster.NodeView, error) bool) {
 		for ctx.Err() == nil {
 			view, err := api.ClusterStatus(ctx)
-			counts := err == nil && feature.Has(view.Level, feature.Topology) || err != nil && !cli.Passes(err)
+			counts := err == nil && view.Level != 0 || err != nil && !cli.Passes(err)
 			if counts && !yield(nodeOf(view, id), err) {
 				return
 			}

@@ -109,7 +109,7 @@ func printCalendar(p *cli.Program, command *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	catalogue, level := dems.Catalogue{Zones: registry.Zones}, cli.LevelOf(registry)
+	catalogue := dems.Catalogue{Zones: registry.Zones}
 
 	var entries []calendar.Entry
 	for i, booking := range schedule.Bookings {
@@ -119,7 +119,7 @@ func printCalendar(p *cli.Program, command *cobra.Command) error {
 			continue
 		}
 
-		entry := calendar.Entry{Event: event, Caption: booking.Caption, Zone: catalogue.Zone(event.ID.City), Level: level}
+		entry := calendar.Entry{Event: event, Caption: booking.Caption, Zone: catalogue.Zone(event.ID.City)}
 		if entry.Revision, err = revisionOf(command.Context(), api, &entry, pagesCatchUp); err != nil {
 			return err
 		}
@@ -165,29 +165,13 @@ func hasCaption(event *dems.EventBody, caption dems.Caption) bool {
 	return shown == caption
 }
 
-// browseEvent finds the event key with Browse, or returns nil. It searches for a short ID by its date, because
-// filtering by ID requires feature level 3.
+// browseEvent finds the event key with Browse, or returns nil.
 func browseEvent(ctx context.Context, api *client.Client, key dems.EventKey) (*dems.EventBody, error) {
-	browse := dems.Browse{City: key.ID.City, Type: key.Type, TypeName: key.TypeName, From: key.ID.Date, Until: key.ID.Date}
-	if key.ID.IsOwn() {
-		browse.ID = key.ID
+	page, err := api.Browse(ctx, dems.Browse{ID: key.ID, Type: key.Type, TypeName: key.TypeName})
+	if err != nil || len(page.Events) == 0 {
+		return nil, err
 	}
-
-	for {
-		page, err := api.Browse(ctx, browse)
-		if err != nil {
-			return nil, err
-		}
-
-		if at := slices.IndexFunc(page.Events, func(event dems.EventBody) bool { return event.Key() == key }); at >= 0 {
-			return &page.Events[at], nil
-		}
-
-		browse.After = page.Next
-		if browse.After == (dems.EventKey{}) {
-			return nil, nil
-		}
-	}
+	return &page.Events[0], nil
 }
 
 // writeSchedule prints a customer's bookings, followed by the holds and the waiting-list entries.
@@ -200,8 +184,8 @@ func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) 
 
 func writeScheduleRows(page io.Writer, result *client.Result) {
 	row := func(at string, event dems.EventKey, state string, party dems.Party, c dems.Caption) {
-		place := dems.PlaceOf(event.ID, new(c.Details()))
-		fmt.Fprintf(page, "%s\t%s %s\t%s%s\n", cli.EventText(result.Unknown, at, event), place.Date, place.Slot, state,
+		start := dems.StartOf(event.ID, new(c.Details()))
+		fmt.Fprintf(page, "%s\t%s %s\t%s%s\n", cli.EventText(result.Unknown, at, event), start.Date, start.Slot, state,
 			cli.JoinParts(cli.DescribeParty(party), caption(c)))
 	}
 

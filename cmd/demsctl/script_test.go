@@ -79,7 +79,7 @@ func startSystem(env *testscript.Env) error {
 	}
 	s := &system{t: env.T().(scriptT).T, cluster: cluster}
 	for number := 1; number <= 3; number++ {
-		frontEnd, err := fakecluster.StartWithLevel(cluster, "fe"+strconv.Itoa(number))
+		frontEnd, err := fakecluster.Start(cluster, "fe"+strconv.Itoa(number))
 		if err != nil {
 			return err
 		}

@@ -86,7 +86,6 @@ ticket.`,
 
 // putSwitches changes the on/off settings that are not nil, and returns all settings.
 func putSwitches(ctx context.Context, api *client.Client, settings dems.Settings) (view *client.SettingsView, err error) {
-	// The setting that needs the highest feature level comes first, so nothing has changed if the cluster lacks that level.
 	switches := []struct {
 		value *bool
 		put   func(context.Context, bool) (*client.SettingsView, error)
@@ -127,18 +126,16 @@ func writeSettings(page io.Writer, view *client.SettingsView) {
 	}
 	fmt.Fprintf(page, "Monthly limit: %s\n", limit)
 
-	writeSwitch(page, "Close when over", view.CloseWhenOver)
-	writeSwitch(page, "Close at end", view.CloseAtEnd)
-	writeSwitch(page, "Offline doors", view.OfflineDoors)
+	writeSwitch(page, "Close when over", view.ClosesWhenOver())
+	writeSwitch(page, "Close at end", view.ClosesAtEnd())
+	writeSwitch(page, "Offline doors", view.AllowsOfflineDoors())
 }
 
-// writeSwitch prints an on/off setting. It prints nothing if isOn is nil, as it is below the setting's feature level.
-func writeSwitch(page io.Writer, name string, isOn *bool) {
-	switch {
-	case isOn == nil:
-	case *isOn:
-		fmt.Fprintf(page, "%s: yes\n", name)
-	default:
-		fmt.Fprintf(page, "%s: no\n", name)
+// writeSwitch prints an on/off setting.
+func writeSwitch(page io.Writer, name string, isOn bool) {
+	value := "no"
+	if isOn {
+		value = "yes"
 	}
+	fmt.Fprintf(page, "%s: %s\n", name, value)
 }

@@ -19,17 +19,11 @@ import (
 	"dems/internal/feature"
 	"dems/internal/program/commandline"
 	"dems/internal/program/memory"
-	"dems/internal/program/safetext"
-	"dems/internal/trouble"
 )
 
 // backupTimeout is the default --timeout for a backup. It is long because nodes check their whole state before they
 // send it.
 const backupTimeout = time.Minute
-
-// statusAfterBackupTimeout limits the request for the cluster status after a backup is saved. The status is needed
-// only for a warning.
-const statusAfterBackupTimeout = 10 * time.Second
 
 // backupGarbagePercent is the GOGC value while a backup is saved. It is low to leave memory for a node on the same
 // machine. The data in memory has few pointers, so frequent collections are cheap.
@@ -78,9 +72,7 @@ output. Its description goes to standard error.
 
 The command saves the backup but prints a warning on standard error in these cases:
   - No node can supply part of the history, so that part is missing from the backup.
-  - The backup comes from a newer version of DEMS than this demsctl, so only its checksum is checked.
-  - A node reports broken_state. In that case, a node older than version 0.7.0 may send a backup
-    that cannot be restored.`,
+  - The backup comes from a newer version of DEMS than this demsctl, so only its checksum is checked.`,
 		Example: `  demsctl snapshot save tonight.backup
   demsctl snapshot save --no-history small.backup
   demsctl snapshot save --force latest.backup -o json`,
@@ -119,7 +111,6 @@ The command saves the backup but prints a warning on standard error in these cas
 			fmt.Fprintf(p.Stderr, "demsctl: warning: %s. No node supplied that history; check demsctl cluster "+
 				"status\n", view.History.Lack())
 		}
-		warnOfBrokenState(command.Context(), p, api, arguments[0])
 		return emitBackup(p.ReportingOn(arguments[0]), arguments[0], view, "")
 	}
 	return command
@@ -137,25 +128,6 @@ func saveBackup(ctx context.Context, p *cli.Program, api *client.Client, path st
 		return err
 	})
 	return view, err
-}
-
-// warnOfBrokenState warns that the backup at path may be impossible to restore if a node reports broken_state. Nodes
-// before version 0.7.0 send a backup even then, and saving does not check the invariants of the state. The file is
-// kept, because it may be the only record of the latest sales.
-func warnOfBrokenState(ctx context.Context, p *cli.Program, api *client.Client, path string) {
-	ctx, cancel := context.WithTimeout(ctx, statusAfterBackupTimeout)
-	defer cancel()
-
-	status, err := api.ClusterStatus(ctx)
-	if err != nil {
-		fmt.Fprintf(p.Stderr, "demsctl: warning: the backup is saved, but the cluster status is unavailable: %v\n", err)
-		return
-	}
-
-	if broken := trouble.BrokenNodes(status.Nodes); len(broken) > 0 {
-		fmt.Fprintf(p.Stderr, "demsctl: warning: %s reports broken_state, so this backup may be impossible to restore. "+
-			"Keep your older backups, and check this one with demsctl snapshot verify %s\n", broken[0], safetext.ShellWord(path))
-	}
 }
 
 func snapshotVerifyCommand(p *cli.Program) *cobra.Command {

@@ -18,12 +18,12 @@ func snapshotFollowCommand(p *cli.Program) *cobra.Command {
 		Use:   "follow DIRECTORY",
 		Short: "Save the cluster's log continuously",
 		Long: `Save new Raft log entries in DIRECTORY until you stop the command. With these files and an earlier
-backup, demsd recover can recreate any moment of the last 48 hours. The command needs feature level 2
-and an auditor or operator token. Keep the files as secret as backups.
+backup, demsd recover can recreate any moment of the last 48 hours. The command needs an auditor
+or operator token. Keep the files as secret as backups.
 
 A majority of the nodes confirms every entry. The command writes at most one file every 2 seconds,
-into a subdirectory for each hour. It waits while the cluster is down or too old, and continues where
-it stopped. If the nodes no longer have the entries that it needs, it continues at the newest entry,
+into a subdirectory for each hour. It waits while the cluster is down, and continues where it
+stopped. If the nodes no longer have the entries that it needs, it continues at the newest entry,
 and you need a new full backup.
 
 A file is deleted once it is at least 74 hours old and a backup in --backups covers it. Files from

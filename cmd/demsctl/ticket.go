@@ -201,7 +201,7 @@ func describeTicket(result *client.Result) string {
 	return cli.JoinParts(subject, describeSeat(ticket))
 }
 
-// ticketsOf returns the tickets of a booking. Below level 3 there are none.
+// ticketsOf returns the tickets of a booking.
 func ticketsOf(booking *dems.BookingBody) []dems.TicketBody {
 	if booking.Tickets == nil {
 		return nil

@@ -84,20 +84,6 @@ Replaced: ticket 3 by ticket 4 of seminar/TORE100531 for TORC:bob, seat 東/A/1,
 	h.says(cli.ExitDone, "changes", "ticket 3 of TORC:ann is void", "checkedIn again", "all 1 who")
 }
 
-func TestOnlyLevel3VoidsMovedTickets(t *testing.T) {
-	h := &theatre{t: t, getenv: environment(t, newFrontEnd(t), "DEMS_USER", "TORM0001")}
-	h.do(cli.ExitDone, "event add seminar/TORM100531 --capacity 1")
-	h.do(cli.ExitDone, "event add seminar/TORA100531 --capacity 1")
-	h.do(cli.ExitDone, "book seminar/TORM100531 --customer TORC0001")
-
-	for _, level := range []string{"2", "3", "4"} {
-		h.do(cli.ExitDone, "cluster upgrade --yes --to "+level)
-		if got := h.do(cli.ExitDone, "event remove seminar/TORM100531 --dry-run"); strings.Contains(got, "become invalid") != (level == "3") {
-			t.Errorf("at level %s it prints\n%s", level, got)
-		}
-	}
-}
-
 func TestReseatingNamesWhoNeedsANewTicket(t *testing.T) {
 	h, _ := newSeatedTheatre(t)
 	const bob = "order put b --customer TORC:bob seminar/TORE100531"
@@ -123,20 +109,17 @@ TORC:bob needs a new ticket: ticket 3 moves from 東/A/5 to 東/A/1
 		"TORC:ann would need a new ticket: ticket 2 moves from 東/A/2 to a seat without a number")
 }
 
-// TestPlanKeepsALimitAtBothLevels also shows the door a section with a no-break space.
-func TestPlanKeepsALimitAtBothLevels(t *testing.T) {
-	for _, level := range []string{"4", "5"} {
-		h := &theatre{t: t, getenv: environment(t, newFrontEnd(t), "DEMS_USER", "TORM0001")}
-		h.do(cli.ExitDone, "cluster upgrade --yes --to "+level)
-		wantRun(t, h.getenv, "{\"rows\":[{\"section\":\"Loge\u00a012\",\"category\":\"stalls\",\"places\":\"1-10\"}]}",
-			cli.ExitDone, "plan", "put", "TOR:main", "-")
+// TestPlanKeepsALimit also shows the door a section with a no-break space.
+func TestPlanKeepsALimit(t *testing.T) {
+	h := &theatre{t: t, getenv: environment(t, newFrontEnd(t), "DEMS_USER", "TORM0001")}
+	wantRun(t, h.getenv, "{\"rows\":[{\"section\":\"Loge\u00a012\",\"category\":\"stalls\",\"places\":\"1-10\"}]}",
+		cli.ExitDone, "plan", "put", "TOR:main", "-")
 
-		h.do(cli.ExitDone, "event add seminar/TORE100531 --capacity 10 --categories stalls=10,student=4")
-		h.says(cli.ExitDone, "event add seminar/TORE100531 --plan TOR:main", "capacity 10,", "no numbered seats for student")
+	h.do(cli.ExitDone, "event add seminar/TORE100531 --capacity 10 --categories stalls=10,student=4")
+	h.says(cli.ExitDone, "event add seminar/TORE100531 --plan TOR:main", "capacity 10,", "no numbered seats for student")
 
-		code := codePattern.FindString(h.do(cli.ExitDone, "--user TORC:ann order put a seminar/TORE100531/stalls"))
-		if scan := wantRun(t, h.getenv, code, cli.ExitDone, "check-in", "seminar/TORE100531"); !strings.Contains(scan, "Loge\u00a012") {
-			t.Errorf("the door sees %q", scan)
-		}
+	code := codePattern.FindString(h.do(cli.ExitDone, "--user TORC:ann order put a seminar/TORE100531/stalls"))
+	if scan := wantRun(t, h.getenv, code, cli.ExitDone, "check-in", "seminar/TORE100531"); !strings.Contains(scan, "Loge\u00a012") {
+		t.Errorf("the door sees %q", scan)
 	}
 }

@@ -16,10 +16,7 @@ import (
 
 	"github.com/xuri/excelize/v2"
 
-	"dems/cluster"
 	"dems/cmd/internal/cli"
-	"dems/node"
-	"dems/test/testcluster"
 )
 
 const (
@@ -87,7 +84,7 @@ func TestAChildsTicketFromTheOrderToTheDoor(t *testing.T) {
 func TestPrintedTicketsKeepTheirTypes(t *testing.T) {
 	t.Parallel()
 
-	b := newBoxOffice(t).raised()
+	b := newBoxOffice(t)
 	b.run(cli.ExitDone, "event add "+pan+" --capacity 99 --seats-per-customer 99 --ticket-types A,C,S", "")
 	ticket := regexp.MustCompile(`ticket (\d+) +\w{26} +(\w)`)
 
@@ -123,7 +120,7 @@ func TestPrintedTicketsKeepTheirTypes(t *testing.T) {
 func TestTicketsKeepTheirTypesIfTheEventTypeIsAPlural(t *testing.T) {
 	t.Parallel()
 
-	b := newBoxOffice(t).raised()
+	b := newBoxOffice(t)
 	b.run(cli.ExitDone, "type add play", "")
 	b.run(cli.ExitDone, "event add play/TORE040331 --capacity 9 --seats-per-customer 9 --ticket-types A,C", "")
 
@@ -159,7 +156,7 @@ Total                  4       1
 func TestSetTypeAdvisesNoFlagThatItLacks(t *testing.T) {
 	t.Parallel()
 
-	b := newBoxOffice(t).raised()
+	b := newBoxOffice(t)
 	b.run(cli.ExitDone, "event add "+pan+" --capacity 9 --ticket-types Adult,Child", "")
 	b.run(cli.ExitDone, "order put a --customer TORC:1 "+pan+" --ticket-types Child", "")
 
@@ -190,7 +187,7 @@ func TestSetTypeAdvisesNoFlagThatItLacks(t *testing.T) {
 func TestChangesUseThePlanThatAnEventHadThen(t *testing.T) {
 	t.Parallel()
 
-	b := newBoxOffice(t).raised()
+	b := newBoxOffice(t)
 	b.run(cli.ExitDone, "plan put TOR:pan -", `{"rows":[{"row":"C","category":"stalls","places":"1"}],"drawing":{`+
 		`"positions":[[1,0]],"categories":{"yard":{"label":"Standing"}}}}`)
 	b.run(cli.ExitDone, "event add "+pan+" --plan TOR:pan --categories yard=9", "")
@@ -408,19 +405,6 @@ func TestAWorkbookHasTicketTypesOnBothSheets(t *testing.T) {
 	b.says(cli.ExitDone, "import -", file.String(), "1 created, 1 booked")
 	b.says(cli.ExitDone, "event show "+pan, "", "Adult, Child")
 	b.says(cli.ExitDone, "event bookings "+pan, "", "Child")
-}
-
-func TestToolsWarnOfALiftedCapacityAtLevel5(t *testing.T) {
-	t.Parallel()
-
-	atLevel5 := func(config *node.Config) { config.Level = cluster.Level5 }
-	b := boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1, Change: atLevel5}).FrontEnd().URL)
-	b.run(cli.ExitDone, "plan put TOR:main -", "row,places,category\nA,1-20,stalls")
-	b.run(cli.ExitDone, "event add "+pan+" --capacity 12", "")
-
-	const want = "the capacity of 12 is now calculated from the seating plan"
-	b.says(cli.ExitDone, "import - --dry-run", "event,plan\n"+pan+",TOR:main", want)
-	b.says(cli.ExitDone, "event add "+pan+" --plan TOR:main", "", want, "capacity 20")
 }
 
 func TestLinesOfNDJSONWarnOfWhatEarlierOnesHaveMade(t *testing.T) {

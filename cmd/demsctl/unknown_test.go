@@ -177,9 +177,4 @@ func TestSnapshotSaveKeepsANewerBackup(t *testing.T) {
 		t.Errorf("%q, %v", kept, err)
 	}
 	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "snapshot", "verify", file), "newer")
-
-	// A node of version 0.6.0 sends a backup of a broken state, which saving does not detect.
-	broken := `{"nodes":[{"id":"n1","state":"healthy","problems":[{"code":"broken_state","detail":""}]}]}`
-	getenv = serveNewer(t, map[string]string{"/v1/snapshot": whole, "/v1/cluster": broken})
-	wantText(t, wantRun(t, getenv, "", 0, "snapshot", "save", "--force", file), "warning: n1 reports broken_state")
 }

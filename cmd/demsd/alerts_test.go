@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest"
 	"dems/node"
@@ -83,7 +82,7 @@ func metricsOfAllServers(t *testing.T) string {
 
 	core, err := frontend.NewCore(frontend.Config{
 		ID: "fe1", Nodes: []string{nodes.Address("n1")}, Logger: logger, Metrics: registry,
-		Dial: func(string) cluster.Replica { return nodes.Replica("n1") },
+		Dial: func(string) frontend.NodeClient { return nodes.Replica("n1") },
 	})
 	if err != nil {
 		t.Fatal(err)

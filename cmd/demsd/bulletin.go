@@ -122,8 +122,7 @@ func (w *serverWatch) notes() []string {
 		"DEMSCTL_COPY; see docs/operating/backup-and-recovery.md."}
 }
 
-// logProblems reports a continuous backup that is behind. It uses the code of the hourly backup, because older servers
-// treat an unknown code as critical.
+// logProblems reports a continuous backup that is behind. It uses the same code as for the hourly backup.
 func (w *serverWatch) logProblems() []cluster.Problem {
 	safeAt, isActive := backupjob.Progress(w.backupStamp)
 	// A stamp in the future is left from a wrong clock. A continuous backup that works would have corrected it.

@@ -1,12 +1,8 @@
 package main
 
 import (
-	"errors"
-
 	"github.com/spf13/cobra"
 
-	"dems/cluster"
-	"dems/internal/feature"
 	"dems/node"
 )
 
@@ -22,13 +18,4 @@ func (f *cityLogFlags) add(command *cobra.Command) {
 		"maximum disk space for each city's log files; the history still keeps every record")
 	command.Flags().BoolVar(&f.off, "no-city-logs", false,
 		"do not write city log files or logs of read requests; demsctl log still shows every write operation")
-}
-
-// check rejects flags that cannot be used at level, the feature level of a new cluster.
-func (f *cityLogFlags) check(level int) error {
-	if f.off && !feature.Has(cluster.Level(level), feature.History) {
-		return errors.New("--no-city-logs cannot be combined with --level 1, because the city logs are replicated " +
-			"data at that level")
-	}
-	return nil
 }

@@ -271,9 +271,6 @@ func (d *dev) check() error {
 	if err := checkLevel(d.initialLevel); err != nil {
 		return err
 	}
-	if err := d.cityLogs.check(d.initialLevel); err != nil {
-		return err
-	}
 	if err := d.admission.checkAdmission(); err != nil {
 		return err
 	}
@@ -358,9 +355,7 @@ func (d *dev) checkMarker() error {
 	if err := d.reconcileCity(marked, have.Cities); err != nil {
 		return err
 	}
-	if err := d.decidePending(marked); err != nil {
-		return err
-	}
+	d.decidePending(marked)
 	have.City = d.city
 	have.Zone = d.zone
 	have.IsPending = d.isPending

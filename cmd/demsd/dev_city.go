@@ -13,19 +13,12 @@ import (
 	"dems/cluster"
 	"dems/cmd/demsd/internal/production"
 	"dems/frontend"
-	"dems/internal/feature"
 )
 
 // This file implements the flags --city and --zone of demsd dev. They give a new cluster the same settings as demsd
 // setup does; see package production. Without these flags, a new cluster gets only offlineDoors, which changes no booking
 // rule. The settings can only be applied once the cluster is running. Until then they are pending, which dev.json records
 // in case the start is interrupted.
-
-var errLevelLacksZones = fmt.Errorf("--city and --zone need --level %d or higher", feature.Catalogue.Level())
-
-func (d *dev) levelHasZones() bool {
-	return feature.Has(cluster.Level(d.initialLevel), feature.Catalogue)
-}
 
 // checkCity parses --city and --zone, which replace the default cities of a new cluster.
 func (d *dev) checkCity() (err error) {
@@ -36,8 +29,6 @@ func (d *dev) checkCity() (err error) {
 		return errors.New("--city and --zone must be used together, as in --city BRS=Bristol --zone Europe/London")
 	case d.citiesGiven:
 		return errors.New("--city and --cities cannot be combined; for more cities, repeat --city")
-	case !d.levelHasZones():
-		return errLevelLacksZones
 	}
 
 	if d.ownCities, err = parseCitiesAndZones(d.cityFlag.Values, []string{d.zone}); err != nil {
@@ -84,19 +75,14 @@ func (d *dev) reconcileCity(marked devMarker, cities string) error {
 }
 
 // decidePending decides whether this start applies the settings of demsd setup. marked is the content of dev.json.
-func (d *dev) decidePending(marked devMarker) error {
+func (d *dev) decidePending(marked devMarker) {
 	var dirs []string
 	topology := d.storedTopology()
 	for _, id := range topology.Nodes(cluster.Joining, cluster.Joined, cluster.Leaving) {
 		dirs = append(dirs, d.nodeDir(id))
 	}
 
-	hasSettings := d.zone != "" || feature.Has(cluster.Level(d.initialLevel), feature.OfflineDoors)
-	d.isPending = hasSettings && production.IsPending(marked.IsPending, dirs...)
-	if d.isPending && !d.levelHasZones() { // checkCity has not checked this if the zone came from dev.json
-		return usageError{errLevelLacksZones}
-	}
-	return nil
+	d.isPending = production.IsPending(marked.IsPending, dirs...)
 }
 
 // pendingMarkerVariable is the environment variable in which dev passes the path of dev.json to its front ends. It is
@@ -138,7 +124,7 @@ func (s *startup) prepareCity(ctx context.Context) error {
 
 	var notes []string
 	if d.zone == "" {
-		err = production.AllowOfflineDoors(ctx, api)
+		_, err = api.PutOfflineDoors(ctx, true)
 	} else {
 		notes, err = production.Prepare(ctx, api, d.ownCities, d.isPending)
 	}

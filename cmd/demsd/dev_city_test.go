@@ -29,7 +29,6 @@ func TestDevRejectsWrongCityFlags(t *testing.T) {
 		"--city BRS=Bristol --zone Europe/Bristol":           "tz database",
 		"--city BRS=Bristol --zone GMT":                      "Europe/London",
 		"--city BRS=Bristol --zone UTC --cities BRS=Bristol": "cannot be combined",
-		"--city BRS=Bristol --zone Europe/London --level 2":  "--level 3 or higher",
 	} {
 		dir := filepath.Join(t.TempDir(), "data")
 		arguments := append([]string{"dev", "--data-dir", dir, "--listen", "127.0.0.1:0"}, strings.Fields(flags)...)

@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems"
-	"dems/cluster"
 	"dems/cmd/demsd/internal/balancer"
 	"dems/cmd/demsd/internal/directtcp"
 	"dems/frontend"
@@ -302,7 +301,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	flags.serving.Mailer, flags.serving.FrontEndID = mailer, flags.id
 	config := frontend.Config{
 		ID: flags.id, Address: flags.address(listener), Version: programVersion(), Nodes: flags.contacts(),
-		Dial:   func(address string) cluster.Replica { return endpoint.Replica(address) },
+		Dial:   func(address string) frontend.NodeClient { return endpoint.Replica(address) },
 		Logger: logger, Metrics: registry, Revoked: endpoint.Revoke, Bulletin: watch.bulletin, Notes: watch.notes,
 	}
 	background := append(ports.tasks, certificates.run, watch.restart.Run)
@@ -348,7 +347,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 // The tasks in background run for the same time. They start only after every step that can fail, because one of them
 // registers the front end with the cluster, and a front end that cannot serve must not register.
 func (f *frontEndFlags) serveClients(
-	ctx context.Context, core frontend.Cluster, listener net.Listener, secure *tls.Config,
+	ctx context.Context, core rest.Cluster, listener net.Listener, secure *tls.Config,
 	background []func(context.Context),
 ) error {
 	f.serving.SharedAddress = f.plainHTTP && len(f.balancers) == 0 // all clients have the reverse proxy's address
@@ -429,7 +428,7 @@ type checkedCore struct {
 	pending      pendingMarker
 }
 
-// Checks implements frontend.Cluster.
+// Checks implements rest.Cluster.
 func (c checkedCore) Checks(ctx context.Context) []frontend.Check {
 	return slices.Concat(c.Core.Checks(ctx), c.certificates.checks(time.Now()), c.pending.checks())
 }

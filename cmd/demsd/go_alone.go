@@ -13,8 +13,7 @@ import (
 	"dems/cmd/demsd/internal/host"
 	"dems/internal/program/commandline"
 	"dems/internal/program/memory"
-	"dems/internal/stored/pointintime"
-	"dems/node"
+	"dems/node/offline"
 )
 
 const othersStoppedUsage = "confirm that all other servers in the cluster are stopped or lost, have been removed " +
@@ -41,7 +40,7 @@ sell the same seats until you stop the old one. The cluster status reports this 
 			ctx, stop := commandline.UntilHangup(command.Context())
 			defer stop()
 
-			var recovered node.Recovered
+			var recovered offline.Recovered
 			restored, err := newHost(command, restoreTimeout).GoAlone(ctx, othersStopped, func(former, dir string) (err error) {
 				recovered, err = rebuildFolder(ctx, former, dir)
 				return err
@@ -60,17 +59,17 @@ sell the same seats until you stop the old one. The cluster status reports this 
 // rebuildFolder fills the empty directory dir with a new cluster that has the data of the data directory former. It
 // recovers former into a backup, and restores that. The temporary backup file is unlinked as soon as it is created, so
 // it is not left behind even if the process is killed.
-func rebuildFolder(ctx context.Context, former, dir string) (node.Recovered, error) {
+func rebuildFolder(ctx context.Context, former, dir string) (offline.Recovered, error) {
 	file, err := os.CreateTemp(dir, "")
 	if err != nil {
-		return node.Recovered{}, err
+		return offline.Recovered{}, err
 	}
 	defer file.Close()
 	if err := os.Remove(file.Name()); err != nil {
-		return node.Recovered{}, err
+		return offline.Recovered{}, err
 	}
 
-	recovered, err := recoverWithinMemory(ctx, pointintime.Request{DataDir: former, KeepsSending: true}, file)
+	recovered, err := recoverWithinMemory(ctx, offline.Request{DataDir: former, KeepsSending: true}, file)
 	if errors.Is(err, memory.ErrShort) {
 		return recovered.Recovered, err
 	}
@@ -82,7 +81,7 @@ func rebuildFolder(ctx context.Context, former, dir string) (node.Recovered, err
 	return recovered.Recovered, err
 }
 
-func describeAlone(restored *host.Restored, recovered *node.Recovered) string {
+func describeAlone(restored *host.Restored, recovered *offline.Recovered) string {
 	var text strings.Builder
 	if restored.Former == "" {
 		text.WriteString("alone: this server already runs on its own.\n")

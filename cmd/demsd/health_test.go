@@ -18,7 +18,7 @@ import (
 
 // statusOnly is a replica that implements only Status.
 type statusOnly struct {
-	cluster.Replica
+	transport.Handler
 	status func() (cluster.NodeStatus, error)
 }
 

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -80,63 +79,15 @@ func TestLegacyFolderIsRefusedWithCommands(t *testing.T) {
 	}
 }
 
-func TestLegacyRestoreDev(t *testing.T) {
+func TestLegacyBackupIsConverted(t *testing.T) {
 	enterLegacyFixtures(t)
 	digest := regexp.MustCompile(`[0-9a-f]{32}`).FindString(content(t, "saved")["backup.json"])
-	arguments := strings.Fields("restore --from saved/backup --data-dir new --dev --nodes 2")
 
-	status, stdout, stderr := runDemsd(t, arguments...)
-	if status != statusDone || !strings.Contains(stdout, "original digest "+digest+" was verified") ||
-		!strings.Contains(stderr, "--dev is deprecated") || fmt.Sprint(names(t, "new")) != "[n1 n2]" {
+	status, stdout, stderr := runDemsd(t, "restore", "--from", "saved/backup", "--data-dir", "new")
+	if status != statusDone || !strings.Contains(stdout, "original digest "+digest+" was verified") {
 		t.Fatalf("status %d\n%s%s", status, stdout, stderr)
 	}
-	wantNotRestored(t, statusFailed, "not empty", arguments[1:]...)
-
-	t.Setenv("DEMSD_NODES", "n1:7000,n2:7000")
-	status, _, stderr = runDemsd(t, "restore", "--from", "saved/backup", "--data-dir", "one")
-	if status != statusDone || stderr != "" {
-		t.Errorf("in the environment of a front end: status %d\n%s", status, stderr)
-	}
-}
-
-func TestLegacyFlags(t *testing.T) {
-	t.Chdir(t.TempDir()) // without certificates, no front end gets as far as listening
-	const exposed = "frontend --nodes 127.0.0.1:1 --listen :0 --insecure"
-
-	for line, want := range map[string]string{
-		"frontend --reply first":                        "--reply is deprecated.*majority of the nodes\n.*--nodes is required",
-		"dev --reply majority --nodes 0":                "--reply is deprecated.*\n.*--nodes 0",
-		"frontend --reply last":                         "use majority or first",
-		"frontend --batches-in-flight 8":                "--batches-in-flight is deprecated.*\n.*--nodes is required",
-		"frontend --batches-in-flight 9":                "use 1 to 8",
-		"frontend --insecur":                            "unknown flag: --insecur\n",
-		exposed:                                         "use --plain-http.*\n.*dems-pki",
-		exposed + "=false":                              "tokens would be sent unencrypted",
-		exposed + " --plain-http=false":                 "tokens would be sent unencrypted",
-		exposed + " --no-authentication":                "would let anyone act as any user",
-		"restore --from a --data-dir b --nodes 2":       "--nodes requires --dev",
-		"restore --from a --data-dir b --dev --nodes 0": "use 1 to 9",
-	} {
-		arguments := strings.Fields(line)
-		_, stdout, stderr := runDemsd(t, arguments...)
-		if stdout != "" || !regexp.MustCompile(want).MatchString(stderr) {
-			t.Errorf("%s: want %q\n%s%s", line, want, stdout, stderr)
-		}
-
-		_, help, _ := runDemsd(t, arguments[0], "--help")
-		if shown := regexp.MustCompile(`--(reply|insecure|batches|dev)`).FindString(help); shown != "" {
-			t.Errorf("the help of %s shows %s", arguments[0], shown)
-		}
-	}
-}
-
-func TestLegacyInsecureDemandsTokens(t *testing.T) {
-	_, dir := pkiFolders(t)
-	makeAll(t, dir, dir)
-	t.Setenv("DEMSD_INSECURE", "true")
-
-	address := startFrontEnd(t, "--pki-dir", dir)
-	if status, body, _ := ask(t, "http://"+address+"/v1/cluster", ""); status != http.StatusUnauthorized {
-		t.Errorf("status %d: %s", status, body)
+	if !strings.Contains(stdout, "the backup has feature level 1; the cluster raises itself") {
+		t.Errorf("the output does not announce the raise:\n%s", stdout)
 	}
 }

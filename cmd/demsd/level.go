@@ -10,13 +10,14 @@ import (
 
 func addLevelFlag(command *cobra.Command, level *int) {
 	command.Flags().IntVar(level, "level", int(cluster.MaxLevel),
-		"highest feature level for a new cluster (ignored for an existing one); pass 1 if any server will run version "+
-			"0.1.0, or 2 for version 0.2.0")
+		fmt.Sprintf("highest feature level for a new cluster (ignored for an existing one); a level below %d counts as %[1]d",
+			cluster.Floor))
 }
 
+// checkLevel accepts a level below cluster.Floor, which may be left over from an older version. The node ignores it.
 func checkLevel(level int) error {
-	if level < int(cluster.Level1) || level > int(cluster.MaxLevel) {
-		return fmt.Errorf("--level %d: this version supports feature levels 1 to %d", level, cluster.MaxLevel)
+	if level < 1 || level > int(cluster.MaxLevel) {
+		return fmt.Errorf("--level %d: use a feature level from 1 to %d", level, cluster.MaxLevel)
 	}
 	return nil
 }

@@ -139,7 +139,7 @@ You can set any flag with an environment variable, such as DEMSD_DATA_DIR for --
 	commandline.Group(root, "operators of containers and manually deployed clusters", "node", "frontend", "pki", "health")
 	commandline.Group(root, "operators after a disaster", "restore", "recover", "go-alone")
 
-	supportLegacy(root)
+	refuseLegacy(root)
 	commandline.Suggest(root, guesses)
 	commandline.Finish(root, programVersion())
 	return root

@@ -167,9 +167,6 @@ func (f *nodeFlags) parse() (err error) {
 		return err
 	}
 	f.Level = cluster.Level(f.level)
-	if err := f.cityLogs.check(f.level); err != nil {
-		return err
-	}
 	f.CityLogBytes, f.NoCityLogs = int64(f.cityLogs.maxSize), f.cityLogs.off
 	f.PauseTolerance = f.electionTimeout.tolerance
 	if f.Peers, err = parsePeers(f.peers); err != nil {

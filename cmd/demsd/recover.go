@@ -18,8 +18,7 @@ import (
 	"dems/internal/program/memory"
 	"dems/internal/program/safetext"
 	"dems/internal/stored/durable"
-	"dems/internal/stored/pointintime"
-	"dems/node"
+	"dems/node/offline"
 	"dems/node/storage"
 )
 
@@ -27,7 +26,7 @@ import (
 const damagePage = `"Recover a damaged data directory" in docs/operating/disaster-recovery.md`
 
 func newRecoverCommand() *cobra.Command {
-	var request pointintime.Request
+	var request offline.Request
 	var to, before string
 	command := &cobra.Command{
 		Use:   "recover",
@@ -109,13 +108,13 @@ is complete, verified and written to disk, and it never overwrites an existing f
 	return command
 }
 
-// recoveryResult combines the results of node.RecoverFrom.
+// recoveryResult combines the results of offline.RecoverFrom.
 type recoveryResult struct {
-	node.Recovered
-	details pointintime.Details
+	offline.Recovered
+	details offline.Details
 }
 
-func runRecover(ctx context.Context, request pointintime.Request, to string, stdout io.Writer) error {
+func runRecover(ctx context.Context, request offline.Request, to string, stdout io.Writer) error {
 	if err := checkNameFree(to); err != nil {
 		return err
 	}
@@ -138,7 +137,7 @@ func runRecover(ctx context.Context, request pointintime.Request, to string, std
 }
 
 // recoverToStdout is like runRecover, but prints the backup itself, and describes it on standard error.
-func recoverToStdout(command *cobra.Command, request pointintime.Request) error {
+func recoverToStdout(command *cobra.Command, request offline.Request) error {
 	var report strings.Builder
 	var hideTemporary *strings.Replacer
 
@@ -193,7 +192,7 @@ func liesWithin(inner, outer string) bool {
 
 // recoverToFile writes the backup for request to a temporary file, and verifies it. Only then does the file get its
 // final path, which is the parameter to. The result may have findings even if there is an error.
-func recoverToFile(ctx context.Context, request pointintime.Request, to string) (recoveryResult, error) {
+func recoverToFile(ctx context.Context, request offline.Request, to string) (recoveryResult, error) {
 	// The file is hidden, because it may be in one of the directories that are about to be searched for backups.
 	file, err := os.CreateTemp(filepath.Dir(to), "."+filepath.Base(to)+".*.tmp")
 	if err != nil {
@@ -225,10 +224,10 @@ func recoverToFile(ctx context.Context, request pointintime.Request, to string) 
 	return recovered, publishBackup(file.Name(), to)
 }
 
-// recoverWithinMemory calls node.RecoverFrom, but fails with memory.ErrShort before the machine runs out of memory.
-func recoverWithinMemory(ctx context.Context, request pointintime.Request, to io.Writer) (recoveryResult, error) {
+// recoverWithinMemory calls offline.RecoverFrom, but fails with memory.ErrShort before the machine runs out of memory.
+func recoverWithinMemory(ctx context.Context, request offline.Request, to io.Writer) (recoveryResult, error) {
 	return memory.Guard(ctx, func(ctx context.Context) (recoveryResult, error) {
-		recovered, details, err := node.RecoverFrom(ctx, request, to)
+		recovered, details, err := offline.RecoverFrom(ctx, request, to)
 		return recoveryResult{recovered, details}, err
 	})
 }

@@ -11,18 +11,17 @@ import (
 	"dems/cluster"
 	"dems/internal/program/memory"
 	"dems/internal/program/safetext"
-	"dems/internal/stored/pointintime"
-	"dems/node"
+	"dems/node/offline"
 	"dems/node/storage"
 )
 
 // adviseOnRecovery adds the next step to err, the error of request. The backup was to be called to, and was being
 // written to the path output.
-func adviseOnRecovery(err error, request pointintime.Request, to, output string) error {
-	if obstacle, found := errors.AsType[*node.Obstacle](err); found {
+func adviseOnRecovery(err error, request offline.Request, to, output string) error {
+	if obstacle, found := errors.AsType[*offline.Obstacle](err); found {
 		return adviseOnBug(obstacle, request, to)
 	}
-	if request.DataDir == "" || errors.Is(err, pointintime.ErrNoZone) || errors.Is(err, pointintime.ErrAmbiguous) {
+	if request.DataDir == "" || errors.Is(err, offline.ErrNoZone) || errors.Is(err, offline.ErrAmbiguous) {
 		return err
 	}
 	return adviseOnDamage(err, request.DataDir, output)
@@ -30,7 +29,7 @@ func adviseOnRecovery(err error, request pointintime.Request, to, output string)
 
 // adviseOnBug returns the error for obstacle, which has stopped the recovery. If a backup can end before the log entry
 // that failed, the error lists the operations that would be lost, and the command that creates such a backup.
-func adviseOnBug(obstacle *node.Obstacle, request pointintime.Request, to string) error {
+func adviseOnBug(obstacle *offline.Obstacle, request offline.Request, to string) error {
 	if obstacle.Before == 0 {
 		return fmt.Errorf("%w\n"+
 			"Next: keep the data directory, and try the other nodes' directories, or restore the last backup", obstacle)
@@ -86,7 +85,7 @@ Next: keep %[8]s, and see %[7]s. To leave these entries out:
 		obstacle, obstacle.Before, leftOut, warning, sourceFlags(request), safetext.ShellWord(to), page, source)
 }
 
-// adviseOnDamage adds advice on repairing dataDir to err, an error from node.RecoverFrom. It returns err unchanged if
+// adviseOnDamage adds advice on repairing dataDir to err, an error from offline.RecoverFrom. It returns err unchanged if
 // the cause is not damage, for example a wrong path, missing permissions, or a failure to write the backup. output is
 // the path that the backup was being written to.
 func adviseOnDamage(err error, dataDir, output string) error {

@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems/internal/program/commandline"
-	"dems/internal/stored/pointintime"
+	"dems/node/offline"
 )
 
 // checkRecoverFlags checks that the flags of demsd recover specify one source, and what to do with it.
-func checkRecoverFlags(command *cobra.Command, request *pointintime.Request, to string) error {
+func checkRecoverFlags(command *cobra.Command, request *offline.Request, to string) error {
 	isArchive := request.Backups != "" || request.Log != ""
 	switch {
 	case isArchive && request.DataDir != "":
@@ -33,7 +33,7 @@ func checkRecoverFlags(command *cobra.Command, request *pointintime.Request, to 
 }
 
 // parseCut reads the value of --before. An age, such as 10m, counts from now.
-func parseCut(text string, now time.Time) (pointintime.Cut, error) {
+func parseCut(text string, now time.Time) (offline.Cut, error) {
 	// Digits are decimal even after leading zeros, which the indexes in the names of log files have.
 	index, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
@@ -41,15 +41,15 @@ func parseCut(text string, now time.Time) (pointintime.Cut, error) {
 	}
 	if err == nil {
 		if index == 0 {
-			return pointintime.Cut{}, errors.New("--before 0 would omit everything: pass the index that recover prints")
+			return offline.Cut{}, errors.New("--before 0 would omit everything: pass the index that recover prints")
 		}
-		return pointintime.Cut{Index: index}, nil
+		return offline.Cut{Index: index}, nil
 	}
 
 	if _, err := commandline.ParseMoment(text, now); err != nil {
-		return pointintime.Cut{}, fmt.Errorf("--before %q is neither an index nor a time: %w", text, err)
+		return offline.Cut{}, fmt.Errorf("--before %q is neither an index nor a time: %w", text, err)
 	}
-	return pointintime.Cut{Time: func(zone *time.Location) time.Time {
+	return offline.Cut{Time: func(zone *time.Location) time.Time {
 		moment, _ := commandline.ParseMoment(text, now.In(zone)) // whether text is valid doesn't depend on the zone
 		return moment
 	}}, nil

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dems/internal/program/safetext"
-	"dems/internal/stored/pointintime"
+	"dems/node/offline"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 )
 
 // runRecoverCheck implements demsd recover --check.
-func runRecoverCheck(ctx context.Context, request pointintime.Request, stdout io.Writer) error {
+func runRecoverCheck(ctx context.Context, request offline.Request, stdout io.Writer) error {
 	result, err := recoverWithinMemory(ctx, request, io.Discard)
 	for _, span := range result.details.Spans {
 		// Both times must work for --before, which keeps only the entries before them.
@@ -70,7 +70,7 @@ func describeFindings(findings []string) string {
 }
 
 // sourceFlags returns the flags that specify the source of request.
-func sourceFlags(request pointintime.Request) string {
+func sourceFlags(request offline.Request) string {
 	if request.DataDir != "" {
 		return "--data-dir " + safetext.ShellWord(request.DataDir)
 	}

@@ -10,8 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"dems/internal/stored/pointintime"
-	"dems/node"
+	"dems/node/offline"
 )
 
 func TestRecover(t *testing.T) {
@@ -95,10 +94,10 @@ func TestRecoverRefuses(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := runRecover(ctx, pointintime.Request{DataDir: "n1"}, "new", io.Discard); err == nil || !strings.Contains(err.Error(), "interrupted") {
+	if err := runRecover(ctx, offline.Request{DataDir: "n1"}, "new", io.Discard); err == nil || !strings.Contains(err.Error(), "interrupted") {
 		t.Errorf("after a signal: %v", err)
 	}
-	if _, err := recoverToFile(t.Context(), pointintime.Request{DataDir: "n1"}, "taken"); err == nil {
+	if _, err := recoverToFile(t.Context(), offline.Request{DataDir: "n1"}, "taken"); err == nil {
 		t.Error("a name that was taken meanwhile is used")
 	}
 
@@ -125,7 +124,7 @@ func TestDamagedNodeNamesTheCommandThatReplacesIt(t *testing.T) {
 
 func TestRecoverWarnsOfWorkThatIsDueAgain(t *testing.T) {
 	for _, mayRecur := range []bool{false, true} {
-		advice := adviseOnBug(&node.Obstacle{Before: 7, MayRecur: mayRecur}, pointintime.Request{DataDir: "n1"}, "backup").Error()
+		advice := adviseOnBug(&offline.Obstacle{Before: 7, MayRecur: mayRecur}, offline.Request{DataDir: "n1"}, "backup").Error()
 		if strings.Contains(advice, "version that has the bug fixed") != mayRecur {
 			t.Errorf("MayRecur is %t, and the advice is:\n%s", mayRecur, advice)
 		}

@@ -15,7 +15,7 @@ import (
 	"dems/internal/feature"
 	"dems/internal/program/commandline"
 	"dems/internal/program/safetext"
-	"dems/node"
+	"dems/node/offline"
 )
 
 func newRestoreCommand() *cobra.Command {
@@ -25,9 +25,10 @@ func newRestoreCommand() *cobra.Command {
 		Use:   "restore",
 		Short: "Restore a backup, creating a new cluster",
 		Long: `Restore a backup that was created by demsctl snapshot save or demsd recover. The result is a new
-cluster with the same events, bookings, holds, waiting lists, idempotency keys, incidents, history
-and feature level as the backup. Any history that is missing from the backup is also missing from
-the new cluster. The new cluster has a new ID, and no record of the previous nodes and front ends.
+cluster with the same events, bookings, holds, waiting lists, idempotency keys, incidents and
+history as the backup. Any history that is missing from the backup is also missing from the new
+cluster. The new cluster has a new ID, and no record of the previous nodes and front ends. It keeps
+the backup's feature level, or raises it to the lowest level that this version serves.
 
 On a server set up with demsd setup, pass --in-place. The command verifies and unpacks the backup,
 stops the services, moves the existing data aside, and starts the services again. If the backup
@@ -114,7 +115,7 @@ func restoreFile(ctx context.Context, file *os.File, cities dems.Cities, dataDir
 	if err != nil {
 		return backup.Contents{}, err
 	}
-	return node.RestoreInspected(ctx, file, contents, cities, dataDir)
+	return offline.RestoreInspected(ctx, file, contents, cities, dataDir)
 }
 
 // checklistCondition precedes restoreChecklist when the live cluster may still be using its relay and its mirror.
@@ -158,6 +159,14 @@ func restoreNotes(path string, restored *backup.Contents) string {
 	for _, note := range historyNotes(restored) {
 		notes += "\nnote: " + note
 	}
+	if restored.Level < cluster.Floor {
+		notes += fmt.Sprintf("\nnote: the backup has feature level %d; the cluster raises itself to level %d when it starts",
+			restored.Level, cluster.Floor)
+	}
+	if feature.Has(restored.Level, feature.Orders) && !feature.Has(restored.Level, feature.SkippedNumbers) {
+		notes += "\nnote: a backup of this level reuses the numbers, but not the codes, of tickets that were sold after it: " +
+			"stop your shop from refunding those tickets by number"
+	}
 	return notes
 }
 
@@ -169,8 +178,7 @@ func historyNotes(contents *backup.Contents) []string {
 	case coverage.IsWhole():
 		return nil
 	case !feature.Has(contents.Level, feature.History):
-		return []string{coverage.Lack(), "a cluster at level 1 cannot take Raft snapshots without them: once the " +
-			"restored cluster is running, raise its level with demsctl cluster upgrade --yes"}
+		return []string{coverage.Lack()}
 	}
 
 	beginning := cluster.DescribeBeginning(coverage.After, coverage.Oldest)

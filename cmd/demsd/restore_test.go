@@ -86,7 +86,7 @@ func TestRestore(t *testing.T) {
 	if !strings.Contains(said, "demsd node --data-dir "+dir+" --id ID") {
 		t.Errorf("said %s", said)
 	}
-	if got := names(t, dir); !slices.Equal(got, []string{"logs", "restored.json", "snapshots"}) {
+	if got := names(t, dir); !slices.Equal(got, []string{"history", "logs", "restored.json", "snapshots"}) {
 		t.Errorf("the folder has %v", got)
 	}
 	wantNotRestored(t, statusFailed, "is not empty", "--from", path, "--data-dir", dir)

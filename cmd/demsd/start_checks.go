@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems/access"
-	"dems/cluster"
 	"dems/frontend"
 	"dems/internal/program/commandline"
 	"dems/internal/program/input"
@@ -114,7 +113,7 @@ func (f *frontEndFlags) validate(*frontEndFlags) error {
 	// NewCore validates the rest. The core does nothing until it is run.
 	_, err := frontend.NewCore(frontend.Config{
 		ID: f.id, Address: input.URL(f.url), Nodes: f.contacts(), Logger: slog.New(slog.DiscardHandler),
-		Dial: func(string) cluster.Replica { return nil },
+		Dial: func(string) frontend.NodeClient { return nil },
 	})
 	return err
 }

@@ -299,7 +299,7 @@ func (s *startup) reportStuck(status cluster.Status) bool {
 	return true
 }
 
-// isSettled reports whether every front end is ready, the feature level is known, and the cluster has recorded the
+// isSettled reports whether every front end is ready, the feature level is set, and the cluster has recorded the
 // current addresses of dev's nodes. It asks the cluster to record any address that has changed.
 func (s *startup) isSettled(ctx context.Context, api *client.Client, status cluster.Status) bool {
 	if !s.dev.isPending { // otherwise the front ends stay unready until prepareCity has applied the settings
@@ -309,7 +309,7 @@ func (s *startup) isSettled(ctx context.Context, api *client.Client, status clus
 			}
 		}
 	}
-	if status.Level == 0 {
+	if status.Level < cluster.Floor {
 		return false
 	}
 

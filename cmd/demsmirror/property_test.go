@@ -274,7 +274,7 @@ func expectExport(t *testing.T, target string, export []dems.ExportLine) {
 		switch {
 		case line.Kind == dems.ExportEvent:
 			d := line.Event.Body().Details
-			events = append(events, row(key, key.ID.City, d.Title, line.Event.Place().Date, d.StartTime, d.EndDate, d.EndTime, d.Venue, line.Event.Capacity))
+			events = append(events, row(key, key.ID.City, d.Title, line.Event.Start().Date, d.StartTime, d.EndDate, d.EndTime, d.Venue, line.Event.Capacity))
 		case line.Kind == dems.ExportHold && line.OrderID != "":
 			orders = append(orders, row(line.Customer, line.OrderID, "held", line.Expires))
 			items = append(items, row(line.Customer, line.OrderID, key, line.Category, line.Seats))

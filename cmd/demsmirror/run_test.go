@@ -9,8 +9,6 @@ import (
 	"sync"
 	"testing"
 	"unicode"
-
-	"dems/cluster"
 )
 
 func expectNoFiles(t *testing.T, directory string) {
@@ -39,15 +37,6 @@ func TestTokens(t *testing.T) {
 		s.start("--follow", filepath.Join(directory, "sales.db")).expect(1, cause)
 	}
 	expectNoFiles(t, directory)
-}
-
-func TestLevelsBelowFour(t *testing.T) {
-	directory := t.TempDir()
-	for _, level := range []cluster.Level{cluster.Level1, cluster.Level2, cluster.Level3} {
-		newSiteAt(t, level).start("--follow", filepath.Join(directory, "sales.db")).expect(1, "upgrade_required", "level 4")
-	}
-	expectNoFiles(t, directory)
-	newSiteAt(t, cluster.Level4).sync(filepath.Join(directory, "sales.db"))
 }
 
 // TestWrongUsage also checks that no mistake prints a password, or creates a file.

@@ -57,8 +57,9 @@ var (
 // newSite returns a cluster at the highest level, where Toronto has a time zone.
 func newSite(t *testing.T) *site { return newSiteAt(t, cluster.MaxLevel) }
 
+// newSiteAt returns a cluster for a history that begins at level. The test must raise it before the mirror runs.
 func newSiteAt(t *testing.T, level cluster.Level) *site {
-	fake, err := fakecluster.NewCluster()
+	fake, err := fakecluster.NewAtLevel1()
 	must(t, err)
 	s := &site{t: t, cluster: fake, now: time.Date(2031, 5, 10, 15, 0, 0, 0, time.UTC)}
 	if level > cluster.Level1 {

@@ -8,8 +8,8 @@
 // a customer books, and no booking may move to an event of another group. The traffic takes care of that. Operations on
 // the settings belong to every group. The types that a history names have to exist. Groups share no order, and an
 // operation names only tickets that a response of its group has shown before. A scan has the ticket's number in place
-// of its code, or 0 for a code that no ticket has. A transfer names its order. Groups share no plan. The feature level
-// may be raised at any time.
+// of its code, or 0 for a code that no ticket has. A transfer names its order. Groups share no plan. A history does not
+// record its feature level, and may have been saved by an earlier release, so the level may be any, and may rise.
 //
 // A hold may end between any two operations once it is due by the clients' clock, so that clock must
 // not be behind the cluster's. Sales must neither open nor close by themselves during a history.

@@ -37,7 +37,7 @@ func (s *stage) putHall(ctx context.Context, api *client.Client, id dems.PlanID)
 func (s *stage) removeHalls(ctx context.Context, api *client.Client) error {
 	for _, id := range s.plans {
 		_, err := api.As(hallManager(id)).RemovePlan(ctx, id)
-		if code := dems.CodeOf(err); err != nil && code != dems.PlanNotFound && code != dems.UpgradeRequired {
+		if err != nil && dems.CodeOf(err) != dems.PlanNotFound {
 			return fmt.Errorf("load: the plan %s cannot be removed: %w", id, err)
 		}
 	}

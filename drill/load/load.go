@@ -30,10 +30,10 @@ const (
 	Book  Mix = "book"  // bookings; where every customer has booked an event, cancellations, and so on in turns
 	Read  Mix = "read"  // schedules and single events, half and half
 	Mixed Mix = "mixed" // half of each
-	// Orders is like Book, but each order has two seats at each of two events. It needs level 3.
+	// Orders is like Book, but each order has two seats at each of two events.
 	Orders Mix = "orders"
 	// Sale is orders of four seats of one event, two in each of its categories, each by the next customer of any
-	// city. Nothing is cancelled, so an event is full after 250,000 orders. It needs level 3 and OwnIDs.
+	// city. Nothing is cancelled, so an event is full after 250,000 orders. It needs OwnIDs.
 	Sale Mix = "sale"
 )
 
@@ -42,7 +42,7 @@ type IDs string
 
 const (
 	ShortIDs IDs = "short" // as in TORC0001; also the meaning of ""
-	OwnIDs   IDs = "own"   // as in TORC:bench-1, which needs level 3
+	OwnIDs   IDs = "own"   // as in TORC:bench-1
 )
 
 // Tokens returns a user's bearer token, as client.Config has it.
@@ -71,14 +71,12 @@ type Config struct {
 	Progress  func(Progress) // called every second; may be nil
 	RootCAs   *x509.CertPool // the CAs of the front ends' certificates; nil: those of the system
 
-	WithoutKeys bool // writes are sent without idempotency keys
 	// Batch has each connection send its operations as one stream, as a manager and with keys, without waiting for
 	// responses. Unlike a single request, a stream that breaks is sent again.
 	Batch bool
 	IDs   IDs
-	Shop  bool // one shop sends all operations, also those of streams; that needs level 3
-	// Places gives the events of a Sale a hall of 100,000 numbered seats, and each order the best available ones. It
-	// needs level 4.
+	Shop  bool // one shop sends all operations, also those of streams
+	// Places gives the events of a Sale a hall of 100,000 numbered seats, and each order the best available ones.
 	Places bool
 }
 
@@ -124,11 +122,10 @@ func (c Config) Validate() error {
 		{c.Duration > 0 && c.Warmup >= 0, "duration: above zero; warmup: not below"},
 		{c.Rate >= 0 && c.Rate <= 1e6, "rate: 0 to 1000000 a second"},
 		{c.Mix == Book || c.Mix == Read || c.Mix == Mixed || c.Mix == Orders || c.Mix == Sale,
-			"mix: book, read or mixed; from level 3 on also orders or sale"},
+			"mix: book, read, mixed, orders or sale"},
 		{c.Mix != Sale || c.IDs == OwnIDs, "ids: own, because a sale has more customers than there are short IDs"},
 		{!c.Places || c.Mix == Sale, "places: only with the mix sale"},
 		{c.Mix != Orders || c.Events%2 == 0, "events: an even number, because each order is for a pair of them"},
-		{!c.Batch || !c.WithoutKeys, "batch: every line has a key"},
 	} {
 		if !rule.holds {
 			return errors.New("load: " + rule.text)

@@ -72,7 +72,7 @@ func (s *stage) order(p *pair) dems.Command {
 
 // orderBody returns the body of a putOrder.
 func orderBody(c *dems.Command) string {
-	members := c.AppendMembers(make([]byte, 0, 256), c.Op.Places().Body)
+	members := c.AppendMembers(make([]byte, 0, 256), c.Op.Locations().Body)
 	members[0] = '{' // in place of a comma
 	return string(append(members, '}'))
 }

@@ -6,7 +6,6 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cluster"
 )
 
 // TestOrders runs 300 orders in every way that they can be sent, and looks at the changes that they leave.
@@ -23,10 +22,7 @@ func TestOrders(t *testing.T) {
 		{2, OwnIDs, true, true, dems.Shop},
 	} {
 		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
-			nodes, frontEnd, config := startCluster(t)
-			if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-				t.Fatal(err)
-			}
+			_, frontEnd, config := startCluster(t)
 
 			config.Mix, config.Connections, config.Customers = Orders, 1, 10
 			config.Events, config.IDs, config.Shop, config.Batch = test.events, test.ids, test.shop, test.batch
@@ -98,10 +94,5 @@ func TestOrdersThatCannotBeMade(t *testing.T) {
 	config.Mix, config.Events = Orders, 3
 	if config.Validate() == nil {
 		t.Error("three events make pairs")
-	}
-
-	config.Events = 2
-	if report, err := Run(t.Context(), config); report != nil || dems.CodeOf(err) != dems.UpgradeRequired {
-		t.Errorf("below level 3: %+v, %v", report, err)
 	}
 }

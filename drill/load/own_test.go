@@ -4,16 +4,12 @@ import (
 	"testing"
 
 	"dems"
-	"dems/cluster"
 )
 
 // TestOwnIDs runs a load with more customers than short IDs can name, in single requests and in a stream.
 func TestOwnIDs(t *testing.T) {
 	for _, batch := range []bool{false, true} {
-		nodes, frontEnd, config := startCluster(t)
-		if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-			t.Fatal(err)
-		}
+		_, frontEnd, config := startCluster(t)
 
 		config.IDs, config.Customers, config.Mix, config.Batch = OwnIDs, 5_000_000, Mixed, batch
 		report, err := Run(t.Context(), config)
@@ -37,15 +33,6 @@ func TestOwnEventHasOwnCustomers(t *testing.T) {
 	got := s.command(dems.BookEvent, &event{key: dems.KeyOf("seminar", id), first: 4_000_000}, 7)
 	if got.Customer.String() != "TORC:bench-4000007" || got.By != got.Customer {
 		t.Errorf("%+v", got)
-	}
-}
-
-func TestOwnIDsBelowLevel3(t *testing.T) {
-	_, _, config := startCluster(t)
-	config.IDs = OwnIDs
-
-	if report, err := Run(t.Context(), config); report != nil || dems.CodeOf(err) != dems.UpgradeRequired {
-		t.Errorf("%+v, %v", report, err)
 	}
 }
 

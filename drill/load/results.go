@@ -23,7 +23,6 @@ type Report struct {
 	IDs         IDs     `json:"ids"`
 	Shop        bool    `json:"shop,omitempty"`   // one shop sent all operations
 	Places      bool    `json:"places,omitempty"` // the seats were numbered
-	Keys        bool    `json:"keys"`             // writes had idempotency keys
 	Seed        uint64  `json:"seed"`
 
 	Seconds float64 `json:"seconds"` // from the end of the warm-up to the last answer
@@ -117,7 +116,7 @@ func (r *results) progress() Progress {
 func (l *load) report(cpu time.Duration) *Report {
 	report := &Report{
 		Mix: l.Mix, Connections: l.Connections, Rate: l.Rate, Events: len(l.events), Customers: l.Customers,
-		Batch: l.Batch, Shop: l.Shop, Keys: !l.WithoutKeys, Seed: l.Seed, IDs: cmp.Or(l.IDs, ShortIDs),
+		Batch: l.Batch, Shop: l.Shop, Seed: l.Seed, IDs: cmp.Or(l.IDs, ShortIDs),
 		Places: l.Places,
 		Kinds:  []Kind{}, Refusals: make(map[string]uint64), Failures: make(map[string]uint64),
 		Seconds: max(0, l.last.Sub(l.counted).Seconds()),

@@ -5,16 +5,12 @@ import (
 	"testing"
 
 	"dems"
-	"dems/cluster"
 )
 
 func TestSale(t *testing.T) {
 	for _, batch := range []bool{false, true} {
 		t.Run(fmt.Sprint("batch=", batch), func(t *testing.T) {
-			nodes, frontEnd, config := startCluster(t)
-			if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-				t.Fatal(err)
-			}
+			_, frontEnd, config := startCluster(t)
 
 			config.Mix, config.IDs, config.Batch, config.Shop = Sale, OwnIDs, batch, true
 			report, err := Run(t.Context(), config)
@@ -33,10 +29,7 @@ func TestSale(t *testing.T) {
 
 // TestSaleToFewCustomers has one customer of each of three cities ask 100 times for all the seats that one may have.
 func TestSaleToFewCustomers(t *testing.T) {
-	nodes, _, config := startCluster(t)
-	if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-		t.Fatal(err)
-	}
+	_, _, config := startCluster(t)
 
 	config.Mix, config.Events, config.Customers = Sale, 1, 1
 	if config.Validate() == nil {
@@ -55,10 +48,7 @@ func TestSaleToFewCustomers(t *testing.T) {
 
 // TestSaleOfPlaces sells twice, and keeps only the second event with its plan.
 func TestSaleOfPlaces(t *testing.T) {
-	nodes, _, config := startCluster(t)
-	if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-		t.Fatal(err)
-	}
+	_, _, config := startCluster(t)
 
 	config.Mix, config.IDs, config.Events, config.Places = Sale, OwnIDs, 1, true
 	for _, config.Keep = range []bool{false, true} {

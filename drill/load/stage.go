@@ -142,7 +142,7 @@ func (s *stage) clear(ctx context.Context, api *client.Client) error {
 			return nil
 		}
 		_, err := api.As(manager(e.key)).RemoveEvent(ctx, e.key, dems.CancelBookings)
-		if code := dems.CodeOf(err); code == dems.EventNotFound || code == dems.UpgradeRequired { // it was not made
+		if dems.CodeOf(err) == dems.EventNotFound { // it was not made
 			return nil
 		}
 		return err

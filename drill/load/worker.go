@@ -155,7 +155,7 @@ func (w *worker) request(c *dems.Command) (*http.Request, error) {
 		return nil, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	if c.Op.Mutates() && !w.WithoutKeys {
+	if c.Op.Mutates() {
 		w.sent++
 		request.Header.Set("Idempotency-Key", fmt.Sprint(w.keys, w.sent))
 	}

@@ -48,11 +48,10 @@ type Sale struct {
 	Arrived    int     `json:"arrived"` // customers that have asked
 	Joined     int     `json:"joined"`  // the waiting list; a customer who was too late joins again
 	Offers     int     `json:"offers"`
-	Expired    int     `json:"expired"` // holds and offers
+	Expired    int     `json:"expired"` // orders and offers
 	Sold       int     `json:"sold"`
 	LastSoldAt float64 `json:"lastSoldAt"` // seconds
 
-	// A sale of orders, from level 3 on, has these, too. Its Expired counts orders and offers.
 	Events    int `json:"events,omitzero"`
 	Orders    int `json:"orders,omitzero"` // that were held
 	Confirmed int `json:"confirmed,omitzero"`
@@ -63,15 +62,10 @@ type Sale struct {
 
 // String returns the figures in words.
 func (s *Sale) String() string {
-	if s.Events > 0 {
-		return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers requested seats, %d joined a waiting "+
-			"list, and %d got an offer. %d orders were held, %d confirmed and %d released; %d orders and offers "+
-			"expired. Of %d scans, %d admitted a guest.", s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers,
-			s.Orders, s.Confirmed, s.Released, s.Expired, s.Scans, s.Admitted)
-	}
-	return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers requested seats, %d joined the waiting "+
-		"list, %d got an offer, and %d holds expired.",
-		s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers, s.Expired)
+	return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers requested seats, %d joined a waiting "+
+		"list, and %d got an offer. %d orders were held, %d confirmed and %d released; %d orders and offers "+
+		"expired. Of %d scans, %d admitted a guest.", s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers,
+		s.Orders, s.Confirmed, s.Released, s.Expired, s.Scans, s.Admitted)
 }
 
 // Invariant is something that has to hold whatever is broken.

@@ -3,7 +3,6 @@ package target
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"net"
 	"net/netip"
 	"net/url"
@@ -44,22 +43,14 @@ func OpenDev(dataDir string) (*Dev, error) {
 	}
 	d := &Dev{folder: folder, system: runtime.GOOS}
 
-	// demsd dev lists the nodes that it restarts. Version 0.1.0 has no list, and no other nodes than n1 to n9.
+	// demsd dev lists the nodes that it restarts.
 	listed, _ := os.ReadFile(filepath.Join(folder, "dev.nodes"))
 	for _, name := range strings.Fields(string(listed)) {
 		d.nodes = append(d.nodes, cluster.NodeID(name))
 	}
-	if len(d.nodes) > 0 {
-		return d, nil
-	}
-
-	files, err := fs.Glob(os.DirFS(folder), "n[1-9]/pid")
-	if err != nil || len(files) == 0 {
+	if len(d.nodes) == 0 {
 		return nil, fmt.Errorf("%s is not the data directory of a demsd dev cluster; pass the right one with "+
 			"--data-dir, or a Compose project with --compose", dataDir)
-	}
-	for _, file := range files {
-		d.nodes = append(d.nodes, cluster.NodeID(filepath.Base(filepath.Dir(file))))
 	}
 	return d, nil
 }

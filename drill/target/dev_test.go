@@ -38,11 +38,13 @@ func startProcessesIn(t *testing.T, folder string, nodes int) *devProcesses {
 		cancel()
 		p.group.Wait()
 	})
-	for number := range nodes + 1 {
-		id := "n" + strconv.Itoa(number)
-		if number == 0 {
-			id = "fe1"
-		}
+	var ids []string
+	for number := range nodes {
+		ids = append(ids, "n"+strconv.Itoa(number+1))
+	}
+	check(t, os.WriteFile(filepath.Join(folder, "dev.nodes"), []byte(strings.Join(ids, "\n")), 0o600))
+
+	for _, id := range append(ids, "fe1") {
 		if err := os.Mkdir(filepath.Join(p.folder, id), 0o700); err != nil {
 			t.Fatal(err)
 		}

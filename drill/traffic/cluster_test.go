@@ -67,7 +67,8 @@ func TestFrontEndCloses(t *testing.T) {
 		}()
 	}, first.URL, second.URL)
 	recorder := history.NewRecorder()
-	traffic, err := Prepare(t.Context(), Config{API: api, Recorder: recorder, Rate: -1, Clients: 16, MaxOperations: uint64(6000 / shortening)})
+	traffic, err := Prepare(t.Context(), Config{API: api, Recorder: recorder, Rate: -1, Clients: 16, isPlain: true,
+		MaxOperations: uint64(6000 / shortening)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package traffic
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -33,36 +32,13 @@ func exchange(ctx context.Context, api *client.Client, c *dems.Command) attempt 
 	if err != nil {
 		return attemptOf(c, err)
 	}
-	if !bytes.Contains(answer.Body, []byte(`"inside"`)) {
-		countAllAsInside(&answer.ResultBody)
-	}
 	got := attempt{outcome: history.Answered, result: resultOf(c, &answer.ResultBody)}
-	if !fits(c, &got.result) || !sameBody(got.result.Body(c.Op), answer.ResultBody) {
+	if !fits(c, &got.result) || !reflect.DeepEqual(got.result.Body(c.Op), answer.ResultBody) {
 		got.problem = "impossible response " + withoutCodes(string(answer.Body))
 	}
 	got.codes = takeCodes(&got.result)
 	got.result.Sequence, got.result.Replayed = answer.Sequence, answer.Replayed
 	return got
-}
-
-// countAllAsInside fills in the field inside, which older front ends omit. They have no check-outs, so every guest who
-// has checked in is inside.
-func countAllAsInside(body *dems.ResultBody) {
-	body.Event.Inside = body.Event.CheckedIn
-	for i := range body.Events {
-		body.Events[i].Inside = body.Events[i].CheckedIn
-	}
-}
-
-// sameBody reports whether a response has the expected body. Older front ends leave out the lists of holds,
-// waiting-list entries and released seats.
-func sameBody(want, got dems.ResultBody) bool {
-	if len(want.Holds)+len(want.Waits)+len(want.Released)+len(got.Holds)+len(got.Waits)+len(got.Released) == 0 {
-		want.Holds = got.Holds
-		want.Waits = got.Waits
-		want.Released = got.Released
-	}
-	return reflect.DeepEqual(want, got)
 }
 
 // resultOf returns the result from which the front end made a response. If the response contradicts itself, or has
@@ -214,7 +190,7 @@ func fits(c *dems.Command, r *dems.Result) bool {
 
 // refusals is true for the codes with which the booking rules can legitimately reject the traffic's requests.
 var refusals = func() map[dems.Code]bool {
-	// Requests are well-formed, have fresh keys, fit the cluster's level, add few types and plans, and trigger no bug.
+	// Requests are well-formed, have fresh keys, add few types and plans, and trigger no bug.
 	impossible := []dems.Code{
 		dems.IdempotencyKeyReused, dems.UpgradeRequired, dems.TooManyTypes, dems.TooManyPlans, dems.CommandFailed,
 	}

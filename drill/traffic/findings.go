@@ -135,11 +135,6 @@ func (t *Traffic) conclude(g *group) {
 		for _, ticket := range schedule.Tickets {
 			shown[ticket.Event]++
 		}
-		if len(schedule.Tickets) == 0 { // below level 3 a booking is one seat
-			for _, key := range schedule.Bookings {
-				shown[key]++
-			}
-		}
 	}
 	for _, key := range g.events {
 		last := g.last[readEvent(key)].Event

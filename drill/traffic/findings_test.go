@@ -92,7 +92,7 @@ func TestFindings(t *testing.T) {
 					if request.Method == http.MethodGet && strings.HasSuffix(request.URL.Path, "/bookings") &&
 						answer.StatusCode == 200 {
 						body := bodyOf(answer)
-						start, end := strings.Index(body, "[")+1, strings.Index(body, "]")
+						start, end := strings.Index(body, "[")+1, strings.Index(body, `],"holds"`)
 						if start < end {
 							return answerOf(200, body[:end]+","+body[start:])
 						}
@@ -101,7 +101,7 @@ func TestFindings(t *testing.T) {
 					return answer
 				}
 			},
-			finds: []string{"double-applied", "oversold"}, example: " twice",
+			finds: []string{"double-applied", "oversold", "impossible answers"}, example: " twice",
 		},
 		"an event with more bookings than seats": {
 			plant: func() func(*http.Request, forwardTo) *http.Response {

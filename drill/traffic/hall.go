@@ -7,8 +7,8 @@ import (
 	"dems"
 )
 
-// This file adds numbered seats to a shop's traffic, which needs feature level 4. Events with categories get a seating
-// plan, and clients also replace tickets and check guests out.
+// This file adds numbered seats to a shop's traffic. Events with categories get a seating plan, and clients
+// also replace tickets and check guests out.
 
 // halls are the plans of a shop. Each row has the name of its category.
 var halls = [][]dems.PlanRow{
@@ -30,13 +30,12 @@ func putPlan(plan *dems.Plan) dems.Command {
 	return dems.Command{Op: dems.PutPlan, By: manager(plan.ID.City(), 1), Plan: plan}
 }
 
-// addHalls gives the group's shop its seating plans, which enables the operations of level 4. reseats also enables
-// those of level 5.
-func (g *group) addHalls(reseats bool) {
+// addHalls gives the group's shop its seating plans.
+func (g *group) addHalls() {
 	for _, rows := range halls {
 		g.addPlan(g.shop.events[0].ID.City, rows)
 	}
-	g.shop.plans, g.shop.reseats = g.plans, reseats
+	g.shop.plans = g.plans
 }
 
 // anyPlaces returns random seat numbers in category for one call in three. It returns "" for the other calls, and whenever
@@ -53,7 +52,8 @@ func anyPlaces(category string, seats uint32, random *rand.Rand) dems.PlaceList 
 	return dems.NewPlaceList(names...)
 }
 
-// varyInHallLocked randomly adds seat numbers and preconditions to c, or replaces it with an operation of level 4.
+// varyInHallLocked randomly adds seat numbers and preconditions to c, or replaces it with a check-out, a
+// replacement of a ticket, or an operation on a seating plan.
 func (s *shop) varyInHallLocked(c *dems.Command, customer dems.UserID, random *rand.Rand) {
 	switch choice := random.IntN(8); {
 	case c.Op == dems.BookEvent, c.Op == dems.HoldSeat:
@@ -92,8 +92,7 @@ func (s *shop) varyInHallLocked(c *dems.Command, customer dems.UserID, random *r
 	}
 }
 
-// reseatLocked randomly changes c to use a feature of level 5. A putOrder may take over another held order (FromOrder),
-// and a read may be replaced with reseatTicket.
+// reseatLocked randomly makes a putOrder take over another held order (FromOrder), or replaces a read with reseatTicket.
 func (s *shop) reseatLocked(c *dems.Command, random *rand.Rand) {
 	if c.Op == dems.PutOrder && len(s.orders) > 0 && random.IntN(2) == 0 {
 		cart := s.orders[random.IntN(len(s.orders))]

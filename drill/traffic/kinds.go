@@ -27,7 +27,7 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 		random.Shuffle(len(moments), func(i, j int) { moments[i], moments[j] = moments[j], moments[i] })
 		moments = moments[:momentsOfGroup]
 
-		pairs, hasOwn := share, t.Settings != nil && (number+before)%3 != 1
+		pairs, hasOwn := share, !t.isPlain && (number+before)%3 != 1
 		// Each team uses the custom type in a different city. There are no more teams than cities.
 		if hasOwn && t.hasOwnType {
 			pairs = append(slices.Clip(share), pair{dems.OwnType, t.calendar.cities[number].City})
@@ -41,7 +41,7 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 		}
 		g := t.newGroup(events, contendedCustomersOf(t.calendar.cities, number, before))
 		g.operations = max(0, t.GroupOperations-len(events))
-		if t.BoxOffice && (number+before)%2 == 0 {
+		if !t.isPlain && (number+before)%2 == 0 {
 			g.office = newOffice()
 		}
 		if hasOwn {
@@ -49,9 +49,7 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 		}
 		if hasOwn && g.office != nil {
 			g.shop = newShop(g)
-		}
-		if g.shop != nil && t.Places {
-			g.addHalls(t.Reseating)
+			g.addHalls()
 		}
 		before++
 		return g, true
@@ -198,7 +196,7 @@ func (t *Traffic) nextUnique() (*group, bool) {
 	}
 	g := t.newGroup([]dems.EventKey{event}, customers)
 	g.unique, g.operations = &unique{}, uniqueCustomers*3/2
-	if t.Settings != nil && before%2 == 1 {
+	if !t.isPlain && before%2 == 1 {
 		t.makeOwn(g)
 	}
 	return g, true

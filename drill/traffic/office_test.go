@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/cluster"
 )
 
 // TestBoxOffice shows that the clients meet the rules of the box office, and that the model explains
@@ -24,11 +23,8 @@ func TestBoxOffice(t *testing.T) {
 	runUntilAllHappen(t, 1, cases, func(t *testing.T, round int, happened map[string]int) {
 		w := newWire(t)
 		w.delay = 5 * time.Millisecond
-		if _, err := w.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-			t.Fatal(err)
-		}
 
-		traffic, recorder := newTraffic(t, w, func(c *Config) { c.Clients, c.BoxOffice, c.Seed = 8, true, uint64(1+round) })
+		traffic, recorder := newTraffic(t, w, func(c *Config) { c.Clients, c.isPlain, c.Seed = 8, false, uint64(1+round) })
 		runAndSettle(t, w, traffic, 9_000/shortening)
 		checkFindings(t, traffic)
 		checkLinearizable(t, recorder.Operations())

@@ -10,7 +10,7 @@ import (
 	"dems"
 )
 
-// ownType is the type that the traffic adds at level 3. No type can be removed, so all drills share this one.
+// ownType is the type that the traffic adds. No type can be removed, so all drills share this one.
 const ownType = "drill"
 
 // programme generates the custom IDs, titles and dates of a group that uses custom IDs.
@@ -23,9 +23,9 @@ type programme struct {
 	days   []dems.Date // the possible dates of its events with custom IDs
 }
 
-// addOwnType adds ownType to a cluster that can have it.
+// addOwnType adds ownType to the cluster, if it has room for another type.
 func (t *Traffic) addOwnType(ctx context.Context) error {
-	if t.Settings == nil {
+	if t.isPlain {
 		return nil
 	}
 
@@ -104,8 +104,7 @@ func monthAfter(date dems.Date) dems.Date {
 	return dems.Date{Year: date.Year, Month: date.Month + 1, Day: date.Day}
 }
 
-// vary randomly adds features of level 3 to c: dates and titles, one of events as the target of a removal, or a manager
-// with a custom ID.
+// vary randomly gives c dates and titles, one of events as the target of a removal, or a manager with a custom ID.
 func (p *programme) vary(c *dems.Command, events []dems.EventKey, random *rand.Rand) {
 	if c.By.IsManager() && random.IntN(2) == 0 {
 		c.By = dems.UserID{City: c.By.City, Role: dems.Manager, Name: fmt.Sprint("drill-", c.By.Number)}

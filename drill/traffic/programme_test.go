@@ -13,7 +13,7 @@ import (
 	"dems/drill/history"
 )
 
-// TestProgramme shows that the clients meet the rules of level 3 under any monthly limit, and that the model
+// TestProgramme shows that the clients meet the rules of custom IDs and types under any monthly limit, and that the model
 // explains each group alone, also from the file of the history.
 func TestProgramme(t *testing.T) {
 	limits := []*int{new(0), new(1), nil}
@@ -30,15 +30,11 @@ func TestProgramme(t *testing.T) {
 		settings := dems.Settings{MonthlyLimit: limit}
 		w := newWire(t)
 		w.delay = 5 * time.Millisecond
-		for _, change := range []cluster.Change{{Kind: cluster.Raise}, {Kind: cluster.PutSettings, Settings: settings}} {
-			if _, err := w.cluster.Change(t.Context(), change); err != nil {
-				t.Fatal(err)
-			}
+		if _, err := w.cluster.Change(t.Context(), cluster.Change{Kind: cluster.PutSettings, Settings: settings}); err != nil {
+			t.Fatal(err)
 		}
 
-		traffic, recorder := newTraffic(t, w, func(c *Config) {
-			c.Clients, c.BoxOffice, c.Settings, c.Seed = 14, limit != nil, &settings, uint64(1+round)
-		})
+		traffic, recorder := newTraffic(t, w, func(c *Config) { c.Clients, c.isPlain, c.Seed = 14, false, uint64(1+round) })
 		recorder.BeginSettings(settings).Settle(history.Answered, dems.Result{}, nil)
 		runAndSettle(t, w, traffic, 4_000/shortening)
 		checkFindings(t, traffic)
@@ -89,7 +85,7 @@ func throughFile(t *testing.T, operations []history.Operation) []history.Operati
 	return read
 }
 
-// countProgramme counts the situations of level 3 in a history.
+// countProgramme counts the situations with custom IDs and types in a history.
 func countProgramme(happened map[string]int, operations []history.Operation) {
 	months := make(map[dems.EventKey]uint8)
 	for _, o := range operations {
@@ -102,7 +98,7 @@ func countProgramme(happened map[string]int, operations []history.Operation) {
 		}
 
 		if c.Op == dems.AddEvent && r.Code == dems.OK {
-			month := r.Event.Place().Date.Month
+			month := r.Event.Start().Date.Month
 			if r.Event.Booked > 0 && months[c.Event] != month {
 				happened["a new month for seats"]++
 			}

@@ -65,7 +65,7 @@ func TestGroupsAreIndependent(t *testing.T) {
 			}
 		})
 	}
-	for code := dems.OK; code <= dems.SameEvent; code++ { // those of level 1
+	for code := dems.OK; code <= dems.SameEvent; code++ { // those of plain traffic
 		isPossible := code == dems.OK || refusals[code]
 		if isPossible && answered[code] == 0 && isThorough {
 			t.Errorf("%s was never answered", code)

@@ -28,7 +28,7 @@ func (s scan) answers() (answers []dems.Result) {
 }
 
 // admit has all doors scan each ticket at the same moment, each through its own front end.
-func (s *OrderSale) admit(u until) {
+func (s *Sale) admit(u until) {
 	tickets, workers := s.tickets(), s.traffic.workers
 	if len(s.frontEnds) < doors && u.begin.Err() == nil {
 		s.traffic.note("Both door scanners used the same front end, because the drill has only one endpoint.")
@@ -56,7 +56,7 @@ func (s *OrderSale) admit(u until) {
 }
 
 // tickets returns the tickets of the confirmed orders, with their events and codes.
-func (s *OrderSale) tickets() (tickets []dems.Ticket) {
+func (s *Sale) tickets() (tickets []dems.Ticket) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -74,7 +74,7 @@ func (s *OrderSale) tickets() (tickets []dems.Ticket) {
 	return tickets
 }
 
-func (s *OrderSale) checkIn(u until, w *worker, door int, ticket *dems.Ticket) *task {
+func (s *Sale) checkIn(u until, w *worker, door int, ticket *dems.Ticket) *task {
 	if len(s.frontEnds) > 0 {
 		w.frontEnd = s.frontEnds[door%len(s.frontEnds)]
 		defer func() { w.frontEnd = nil }()

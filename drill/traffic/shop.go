@@ -19,10 +19,9 @@ var categoryLists = []dems.Categories{"stalls=5,student=2", "stalls=4,student=3"
 
 // shop is what the clients of a group have seen of its orders and tickets. It is safe for concurrent use.
 type shop struct {
-	name    string          // begins the IDs of its orders, so that no other group has them
-	events  []dems.EventKey // most requests go to these. Those at even indexes usually have categories
-	plans   []*dems.Plan    // for the events with categories; nil below level 4
-	reseats bool            // the cluster has level 5
+	name   string          // begins the IDs of its orders, so that no other group has them
+	events []dems.EventKey // most requests go to these. Those at even indexes usually have categories
+	plans  []*dems.Plan    // for the events with categories
 
 	mu      sync.Mutex
 	orders  []dems.Order  // the most recent ones; like the tickets, they may no longer exist
@@ -111,7 +110,7 @@ func (s *shop) furnish(c *dems.Command, random *rand.Rand) {
 		c.Capacity = 3 + random.Uint32N(4)
 	}
 
-	if s.plans != nil && s.hasCategories(c.Event) {
+	if s.hasCategories(c.Event) {
 		details.Plan, c.Capacity = s.plans[random.IntN(4)/3].ID, 0
 		details.Blocked = []dems.PlaceList{"", "", "/stalls/2", "/stalls/4-5"}[random.IntN(4)]
 		named = append(named, dems.ParamBlocked)
@@ -139,12 +138,8 @@ func (s *shop) vary(c *dems.Command, customer dems.UserID, random *rand.Rand) {
 		c.Seats, c.Category = random.Uint32N(4), s.category(c.Event, random)
 	}
 
-	if s.plans != nil {
-		s.varyInHallLocked(c, customer, random)
-	}
-	if s.reseats {
-		s.reseatLocked(c, random)
-	}
+	s.varyInHallLocked(c, customer, random)
+	s.reseatLocked(c, random)
 
 	switch choice := random.IntN(32); {
 	case choice == 0: // the door role, which is not permitted to do most operations

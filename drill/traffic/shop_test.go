@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/cluster"
 	"dems/drill/history"
 	"dems/test/race"
 )
@@ -16,13 +15,12 @@ import (
 // TestShop shows that the clients meet the rules of orders and tickets, that the model explains them from the
 // file of the history, and that the file has no code.
 func TestShop(t *testing.T) {
-	t.Run("level 3", func(t *testing.T) { testShop(t, cluster.Level3, shopCases) })
-	t.Run("level 4", func(t *testing.T) { testShop(t, cluster.Level4, hallCases) })
-	t.Run("level 5", func(t *testing.T) { testShop(t, cluster.Level5, reseatingCases) })
-	t.Run("level 6", func(t *testing.T) { testShop(t, cluster.Level6, reseatingCases) })
+	t.Run("orders", func(t *testing.T) { testShop(t, shopCases) })
+	t.Run("numbered seats", func(t *testing.T) { testShop(t, hallCases) })
+	t.Run("reseating", func(t *testing.T) { testShop(t, reseatingCases) })
 }
 
-func testShop(t *testing.T, level cluster.Level, cases []string) {
+func testShop(t *testing.T, cases []string) {
 	if shortening > 1 { // the rare ones would take too many rounds
 		cases = cases[:3]
 	}
@@ -33,15 +31,9 @@ func testShop(t *testing.T, level cluster.Level, cases []string) {
 	runUntilAllHappen(t, 1, cases, func(t *testing.T, round int, happened map[string]int) {
 		w := newWire(t)
 		w.delay = 10 * time.Millisecond
-		if _, err := w.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
-			t.Fatal(err)
-		}
 
 		settings := dems.DefaultSettings()
-		traffic, recorder := newTraffic(t, w, func(c *Config) {
-			c.Clients, c.BoxOffice, c.Settings, c.Seed = 14, true, &settings, uint64(1+round)
-			c.Places, c.Reseating = level >= cluster.Level4, level >= cluster.Level5
-		})
+		traffic, recorder := newTraffic(t, w, func(c *Config) { c.Clients, c.isPlain, c.Seed = 14, false, uint64(1+round) })
 		recorder.BeginSettings(settings).Settle(history.Answered, dems.Result{}, nil)
 		runAndSettle(t, w, traffic, 12_000/shortening)
 		checkFindings(t, traffic)

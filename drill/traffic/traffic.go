@@ -6,6 +6,9 @@
 // every rule rejects something all the time. Unique groups are one event each, which every customer books once: there
 // it can be counted whether a request was lost or took effect twice, and whether a seat was sold twice.
 //
+// Every second contended group has details, holds and waiting lists. Most groups use custom IDs and a custom type, change
+// dates, and rebook by title or to a specified event. Those that do both also use orders, numbered seats, shops and doors.
+//
 // The package breaks nothing, and does not judge whether a history is linearizable. Nobody else may
 // make events in the years from 2050 on while it runs. Run, Settle and Clear start goroutines for
 // the clients and wait for them.
@@ -52,19 +55,13 @@ type Config struct {
 	Seed            uint64 // decides what is asked for, as far as that does not depend on responses
 	GroupOperations int    // of a contended group; default 250. Long histories take long to judge
 	MaxOperations   uint64 // default MaxOperations
-	BoxOffice       bool   // every second contended group has details, holds and waiting lists, which need level 2
-	// Settings are the cluster's initial settings, or nil below level 3. If they are set, most groups use custom IDs
-	// and a custom type, change dates, and rebook by title or to a specified event. With BoxOffice, a third of the
-	// contended groups also use parties, categories, orders, shops and doors.
-	Settings *dems.Settings
-	// Places needs level 4. With it the groups with orders also have plans, places, conditions on orders, replacements
-	// and check-outs, and a sale of orders sells numbered seats.
-	Places bool
-	// Reseating needs level 5, and Places. With it tickets also get other places, and orders take over held ones.
-	Reseating bool
+	Places          bool   // a Sale sells numbered seats
 	// KeysAreFull says that the cluster's table of idempotency keys is full. It may then forget a rejection at once, so
 	// only operations that have succeeded are sent again.
 	KeysAreFull bool
+
+	// isPlain limits the groups to short IDs and single seats, so that tests can predict and alter the responses.
+	isPlain bool
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -103,7 +100,7 @@ type Traffic struct {
 // NewSeed returns a random seed from 1 to 2^53, so that JSON readers that use floating point read it exactly.
 func NewSeed() uint64 { return rand.Uint64()>>11 + 1 }
 
-// Prepare chooses free dates. It changes nothing, except that it adds the type drill at level 3.
+// Prepare chooses free dates. It changes nothing, except that it adds the type drill.
 func Prepare(ctx context.Context, config Config) (*Traffic, error) {
 	config, err := config.withDefaults()
 	if err != nil {

@@ -8,16 +8,16 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
-	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	gocmp "github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 	"go.uber.org/goleak"
+
+	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/client"
@@ -131,7 +131,7 @@ func (w *wire) client(t *testing.T, timeout time.Duration) *client.Client {
 func newTraffic(t *testing.T, w *wire, change func(*Config)) (*Traffic, *history.Recorder) {
 	t.Helper()
 	recorder := history.NewRecorder()
-	config := Config{API: w.client(t, 5*time.Second), Recorder: recorder, Rate: -1, Seed: 1}
+	config := Config{API: w.client(t, 5*time.Second), Recorder: recorder, Rate: -1, Seed: 1, isPlain: true}
 	if change != nil {
 		change(&config)
 	}
@@ -196,13 +196,28 @@ type machine struct {
 func newMachine(t *testing.T) *machine {
 	t.Helper()
 	m := &machine{Machine: fsm.New(dems.DefaultCities())}
-	if _, err := m.Apply(1, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry,
-		Registration: cluster.Registration{
-			ID: "fe1", Address: "http://fe1", Version: "test", Time: time.UnixMilli(1), Session: 1,
-		}})); err != nil {
+	members := []cluster.Member{{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}}
+	if _, err := m.ApplyConfiguration(1, time.Time{}, members); err != nil {
 		t.Fatal(err)
 	}
+
+	m.apply(t, cluster.Entry{Kind: cluster.ChangeEntry, Change: cluster.Change{
+		Kind: cluster.Raise, Level: cluster.MaxLevel, Cluster: cluster.ID{1}, Secret: [16]byte{2}, Time: time.UnixMilli(1),
+		Sites: []cluster.Site{{Node: "n1", Address: "n1:7000", Phase: cluster.Joined}},
+	}})
+	m.apply(t, cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{
+		ID: "fe1", Address: "http://fe1", Version: "test", Time: time.UnixMilli(1), Session: 1,
+	}})
 	return m
+}
+
+func (m *machine) apply(t *testing.T, entry cluster.Entry) fsm.Applied {
+	t.Helper()
+	applied, err := m.Apply(m.Index()+1, cluster.AppendEntry(nil, &entry))
+	if err != nil || applied.Refused != "" {
+		t.Fatal(err, applied.Refused)
+	}
+	return applied
 }
 
 func (m *machine) do(t *testing.T, command dems.Command) dems.Result {
@@ -211,14 +226,8 @@ func (m *machine) do(t *testing.T, command dems.Command) dems.Result {
 	var encoded []byte
 	if command.Op.Mutates() {
 		m.batches++
-		applied, err := m.Apply(m.Index()+1, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry,
-			Batch: cluster.Batch{
-				Session: 1, Number: m.batches, Commands: []dems.Command{command},
-			}}))
-		if err != nil || applied.Refused != "" {
-			t.Fatal(err, applied.Refused)
-		}
-		encoded = applied.Results
+		batch := cluster.Batch{Session: 1, Number: m.batches, Commands: []dems.Command{command}}
+		encoded = m.apply(t, cluster.Entry{Kind: cluster.BatchEntry, Batch: batch}).Results
 	} else {
 		encoded = m.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: command}).Result
 	}
@@ -250,9 +259,9 @@ func replay(t *testing.T, operations []history.Operation) (codes map[dems.Code]i
 		for _, operation := range answered {
 			want := m.do(t, operation.Command)
 			codes[want.Code]++
-			if difference := diffResults(want, operation.Result); difference != "" {
-				t.Fatalf("group %d, operation %d, %+v (-machine +answer):\n%s", number, operation.Number, operation.Command,
-					difference)
+			op := operation.Command.Op
+			if want, got := comparableText(t, op, want), comparableText(t, op, operation.Result); got != want {
+				t.Fatalf("group %d, operation %d, %+v: got\n%s\nwant\n%s", number, operation.Number, operation.Command, got, want)
 			}
 			if operation.Command.Op.Mutates() && operation.Result.Sequence == 0 {
 				t.Fatalf("operation %d, %+v, has no sequence", operation.Number, operation.Command)
@@ -262,13 +271,22 @@ func replay(t *testing.T, operations []history.Operation) (codes map[dems.Code]i
 	return codes, len(byGroup)
 }
 
-// diffResults returns how two results differ, apart from their places in the log.
-func diffResults(want, got dems.Result) string {
-	want.Sequence, want.Replayed = got.Sequence, got.Replayed
-	if reflect.DeepEqual(want, got) { // far faster
-		return ""
+// sharedNumbers matches the revisions and ticket numbers in a response. All groups draw them from the same counters.
+var sharedNumbers = regexp.MustCompile(`("(?:revision|ticket|tickets)":\[?)[\d,]*\d`)
+
+// comparableText returns what a client sees of the result of op, without ticket codes and sharedNumbers.
+func comparableText(t *testing.T, op dems.Op, result dems.Result) string {
+	t.Helper()
+	if result.Code != dems.OK {
+		return result.Code.String()
 	}
-	return gocmp.Diff(want, got, cmpopts.EquateEmpty())
+
+	takeCodes(&result)
+	text, err := json.Marshal(result.Body(op))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sharedNumbers.ReplaceAllString(string(text), "${1}N")
 }
 
 // checkLinearizable checks the histories of all groups, and their order in the log.

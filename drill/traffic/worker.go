@@ -124,8 +124,8 @@ func (w *worker) pursue(u until, k *task) {
 // send makes one attempt at an operation.
 func (w *worker) send(ctx context.Context, k *task) attempt {
 	command := k.Command
-	// From level 4 on, managers scan by ticket number instead of by code.
-	if goesByNumber := w.Places && command.By.IsManager() && command.Ticket != 0; !goesByNumber {
+	// Managers scan by ticket number instead of by code.
+	if goesByNumber := command.By.IsManager() && command.Ticket != 0; !goesByNumber {
 		command.Code = k.code
 	}
 	return exchange(ctx, cmp.Or(w.frontEnd, w.API), &command)

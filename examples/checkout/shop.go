@@ -52,10 +52,7 @@ var errNotOnSale = errors.New("the event is not on sale")
 // unless the setting closeWhenOver is on.
 func (s *shop) checkOnSale(ctx context.Context) error {
 	page, err := s.api.Browse(ctx, dems.Browse{ID: s.event.ID, Type: s.event.Type, TypeName: s.event.TypeName, OnSale: true})
-	switch {
-	case errors.Is(err, dems.UpgradeRequired): // below level 7 no event is over
-		return nil
-	case err == nil && len(page.Events) == 0:
+	if err == nil && len(page.Events) == 0 {
 		return errNotOnSale
 	}
 	return err

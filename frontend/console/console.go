@@ -28,17 +28,6 @@
 // All URLs are relative, so a proxy may serve the console under any path. make lint checks every module with tsc and
 // ESLint, except markup.js and words.js.
 //
-// # Feature levels
-//
-// The console offers a feature only if the cluster is known to have its level:
-//
-//   - Level 2 (Session.hasBoxOffice, or an event has a revision): event details, holds, waiting lists and the change
-//     feed.
-//   - Level 3 (Session.hasCatalogue): custom IDs and types, end dates, choosing where the bookings of a removed event
-//     go, the terms of sale, orders, tickets and ticket scanning.
-//   - Level 4 (Session.hasPlaces): seating plans, replacing and transferring tickets, and letting a guest leave and
-//     return.
-//
 // # The door
 //
 // In door, station.js assembles what a door needs apart from its view. scan.js, rules.js and list.js are the rules,
@@ -65,22 +54,6 @@ import (
 
 	"dems/frontend/internal/assets"
 )
-
-// File is one of the files that a browser loads.
-type File struct {
-	Type string // media type
-	Tag  string // an ETag: it changes with the content
-	Data []byte
-}
-
-// Find returns the file that is served as /console/name. The page itself is index.html.
-func Find(name string) (file File, found bool) {
-	asset, found := assets.Find(name)
-	if !found {
-		return File{}, false
-	}
-	return File{Type: asset.Type, Tag: asset.Tag, Data: asset.Plain()}, true
-}
 
 // Policy returns the content security policy of the console. It allows scripts, styles and images only from the front
 // end that served the page, and connections only to that front end and to the origins of addresses. It allows

@@ -27,7 +27,6 @@ const patience = 5000;
 const problemsByCode = {
   event_not_found: 'noEvent',
   plan_not_found: 'noPlaces',
-  upgrade_required: 'noPlaces',
   unauthenticated: 'notPublic',
   forbidden_origin: 'notAllowed',
 };

@@ -205,12 +205,10 @@ export class WhoView {
   }
 
   #pick() {
-    const {cities, registry, hasCatalogue} = this.session;
-    const laterRoles = {D: t('role.door'), S: t('role.shop')};
-    const roles = {C: t('role.customer'), M: t('role.manager'), ...(hasCatalogue && laterRoles)};
+    const {cities, registry} = this.session;
+    const roles = {C: t('role.customer'), M: t('role.manager'), D: t('role.door'), S: t('role.shop')};
     const sampleName = sampleNames[this.chosen.role];
-    const ofNumber = t(hasCatalogue ? 'role.withNumberOrName' : 'role.withNumber');
-    const label = sampleName ? t('role.withName') : ofNumber;
+    const label = t(sampleName ? 'role.withName' : 'role.withNumberOrName');
     const city = this.chosen.city || (Object.keys(cities).at(-1) ?? '');
     return loaded(registry, t('load.cities'), () => html`
       <form data-submit="pick" data-key="pick">
@@ -226,13 +224,12 @@ export class WhoView {
         </fieldset>
         <div>
           <label class="lab" for="number">${label}</label>
-          <input id="number" name="number" data-default
-            pattern="${hasCatalogue ? patterns.userName : '[0-9]{1,4}'}" required
+          <input id="number" name="number" data-default pattern="${patterns.userName}" required
             value="${sampleName ?? '0001'}" autocapitalize="off" spellcheck="false" aria-describedby="names">
           <p class="small soft" id="names">
             ${!sampleName && t('role.digits')}
-            ${!sampleName && hasCatalogue && t('role.customID')}
-            ${hasCatalogue && t('role.caseSensitive')}
+            ${!sampleName && t('role.customID')}
+            ${t('role.caseSensitive')}
           </p>
         </div>
         <p><button class="main">${t('page.continue')}</button></p>

@@ -3,17 +3,17 @@ package rest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 
 	"dems"
 	"dems/frontend"
 	"dems/frontend/rest/internal/lookups"
 	"dems/internal/advice"
-	"dems/internal/feature"
 )
 
-// adviser writes the detail of an error response, which tells the client what to do next. The text depends on the
-// cluster's feature level and on whether a majority is responding.
+// adviser writes the detail of an error response, which tells the client what to do next. The text can depend on
+// the cluster's state, and on whether a majority is responding.
 type adviser struct {
 	cluster   adviceSource
 	catalogue *knownCatalogue
@@ -26,21 +26,13 @@ type adviceSource interface {
 	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
 }
 
-// adviceWithHolds replaces the default advice (Code.Advice) from feature level 2, where holds count like bookings. The
-// default texts describe level 1, and must not change.
-var adviceWithHolds = map[dems.Code]string{
-	dems.MonthlyLimit: "The customer already has three bookings or holds outside their home city in that month. " +
-		"Cancel or release one, or choose an event in another month.",
+// adviceOnHolds replaces the short default advice (Code.Advice). It explains that holds count like bookings, and can be
+// part of an order.
+var adviceOnHolds = map[dems.Code]string{
+	dems.MonthlyLimit: "The customer's bookings and holds outside their home city have reached the monthly limit, which GET " +
+		"/v1/settings shows. Cancel or release one, or choose an event in another month.",
 	dems.CapacityBelowBooked: "The capacity cannot be lower than the number of seats that are booked or held. Choose a higher capacity.",
 	dems.HasBookings:         "The event has bookings or holds. To remove it anyway, use bookings=rebook or bookings=cancel.",
-}
-
-// adviceWithSettings is the advice for MonthlyLimit from feature level 3, where operators can change the limit.
-const adviceWithSettings = "The customer's bookings and holds outside their home city have reached the monthly limit, which GET " +
-	"/v1/settings shows. Cancel or release one, or choose an event in another month."
-
-// adviceWithOrders replaces the default advice about holds from feature level 3, where a hold can be part of an order.
-var adviceWithOrders = map[dems.Code]string{
 	dems.AlreadyHeld: "The customer already holds seats at this event. Book or release them. " +
 		"If they are part of an order, confirm, update or cancel that order.",
 	dems.NotHeld: "The customer has no hold for this event. The hold may have expired. " +
@@ -58,15 +50,12 @@ var adviceForParties = map[dems.Code]string{
 
 // plainAdvice returns the advice for command, which the nodes rejected with code. Unlike AdviceFor, it contacts no
 // node.
-func (a *adviser) plainAdvice(command *dems.Command, code dems.Code) string {
+func plainAdvice(command *dems.Command, code dems.Code) string {
 	if advice, found := adviceForParties[code]; found && isForParty(command, code) {
 		return advice
 	}
-	if advice, found := adviceWithOrders[code]; found && feature.Has(a.cluster.Standing().Level, feature.Orders) {
-		return advice
-	}
 
-	advice, found := adviceWithHolds[code]
+	advice, found := adviceOnHolds[code]
 	switch {
 	case code == dems.CapacityBelowBooked && command.Patch.Changes(dems.ParamCategories):
 		// Command.Advice has a more specific text for this case, which already mentions holds.
@@ -74,9 +63,7 @@ func (a *adviser) plainAdvice(command *dems.Command, code dems.Code) string {
 		return "Managers can read guest lists and waiting lists only in their own city. Ask a manager in the event's city."
 	case code == dems.RateLimited:
 		return adviceAfterBugs
-	case code == dems.MonthlyLimit && feature.Has(a.cluster.Standing().Level, feature.Catalogue):
-		return adviceWithSettings
-	case found && feature.Has(a.cluster.Standing().Level, feature.BoxOffice):
+	case found:
 		return advice
 	}
 	return command.Advice(code)
@@ -99,11 +86,19 @@ func isForParty(command *dems.Command, code dems.Code) bool {
 	return command.Seats != 0 || command.Category != ""
 }
 
-// DetailOf returns the detail for an error of the front end itself. While no majority of the known nodes responds, it
-// adds a hint about --nodes to every Unavailable error, because the cause may be an outdated list of nodes.
+// DetailOf returns the detail for an error of the front end itself. Every Unavailable error gets its likely cause:
+// the upgrade step while the cluster is below the floor, and otherwise a hint about --nodes while no majority of the
+// known nodes responds, because their list may be outdated.
 func (a *adviser) DetailOf(failure *dems.Error) string {
-	hasHint := strings.Contains(failure.Detail, frontend.NodesHint)
-	if failure.Code != dems.Unavailable || hasHint || a.cluster.Standing().InTouch {
+	if failure.Code != dems.Unavailable {
+		return failure.Detail
+	}
+
+	standing := a.cluster.Standing()
+	if outdated, isOutdated := errors.AsType[*dems.Error](standing.Outdated); isOutdated {
+		return outdated.Detail // the failure is only its consequence, and would advise a retry
+	}
+	if standing.InTouch || strings.Contains(failure.Detail, frontend.NodesHint) {
 		return failure.Detail
 	}
 	return cmp.Or(failure.Detail, failure.Code.Advice()) + " " + frontend.NodesHint

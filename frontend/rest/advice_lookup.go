@@ -2,13 +2,11 @@ package rest
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"dems"
 	"dems/frontend/rest/internal/lookups"
 	"dems/internal/advice"
-	"dems/internal/ending"
 )
 
 // peeker is a cluster that offers cheap reads for the front end's own use, which aren't logged. See frontend.Core.Peek.
@@ -25,12 +23,12 @@ type settingsKey struct{}
 // A replayed result also gets plainAdvice. It repeats a decision about an earlier state, which the current limits and
 // choices may contradict.
 func (a *adviser) AdviceFor(ctx context.Context, command *dems.Command, result *dems.Result) string {
-	plain := a.plainAdvice(command, result.Code)
+	plain := plainAdvice(command, result.Code)
 	switch {
-	case result.Code == dems.MonthlyLimit:
-		return a.withMonthlyLimit(ctx, result, plain)
 	case result.Replayed:
 		return plain
+	case result.Code == dems.MonthlyLimit:
+		return a.withMonthlyLimit(ctx, result.Sequence, plain)
 	case result.Code == dems.UnknownPlan:
 		return a.withPlans(ctx, command.Event.ID.City, result.Sequence, plain)
 	case result.Code == dems.AmbiguousEventType:
@@ -47,7 +45,7 @@ func (a *adviser) AdviceFor(ctx context.Context, command *dems.Command, result *
 		key = a.eventOfTicket(ctx, command, result.Sequence)
 	}
 	if event := a.event(ctx, key, result.Sequence); event != nil {
-		return refusal.With(event, ending.RuleAt(a.cluster.Standing().Level), command.Time)
+		return refusal.With(event, command.Time)
 	}
 	return plain
 }
@@ -113,23 +111,16 @@ func (a *adviser) withBookedTypes(ctx context.Context, command *dems.Command, se
 }
 
 // withMonthlyLimit explains MonthlyLimit by quoting the limit. It returns plain if the limit isn't known.
-func (a *adviser) withMonthlyLimit(ctx context.Context, result *dems.Result, plain string) string {
-	state, found := lookups.Get(ctx, &a.lookups, settingsKey{}, result.Sequence, a.catalogue.fresh)
+func (a *adviser) withMonthlyLimit(ctx context.Context, sequence uint64, plain string) string {
+	state, found := lookups.Get(ctx, &a.lookups, settingsKey{}, sequence, a.catalogue.fresh)
 	if last := a.catalogue.last.Load(); !found && last != nil {
-		// Fall back to the last known settings, so that a retried request gets the same text even if this read fails.
-		state, found = *last, true
+		state, found = *last, true // fall back to the last known settings
 	}
 
-	switch limit := state.Settings.MonthlyLimit; {
-	case !found || limit == nil:
+	if !found || state.Settings.MonthlyLimit == nil {
 		return plain
-	case state.isFixed: // the limit is constant; keep plain, which mentions holds only if the level has them
-		return fmt.Sprintf("%s The limit is %d.", plain, *limit)
-	case result.Replayed: // an operator may have changed the limit since
-		return plain
-	default:
-		return advice.OnMonthlyLimit(*limit)
 	}
+	return advice.OnMonthlyLimit(*state.Settings.MonthlyLimit)
 }
 
 // withPlans explains UnknownPlan by appending the IDs of city's seating plans to plain.

@@ -93,7 +93,7 @@ func TestAReplayedRefusalQuotesNothingOfTheCurrentState(t *testing.T) {
 		{settings, `{"monthlyLimit":0}`, `{"monthlyLimit":5}`, bookings, seminar + "}", "limit is 0", "no more than"},
 	} {
 		t.Run(c.first, func(t *testing.T) {
-			s := newSiteAtLevel(t, 7)
+			s := newSite(t)
 			s.expect(201, event, `{"capacity":9}`)
 			s.expect(200, c.changed, c.before)
 
@@ -106,7 +106,7 @@ func TestAReplayedRefusalQuotesNothingOfTheCurrentState(t *testing.T) {
 }
 
 func TestRefusalsNameSettingsTypesAndPlans(t *testing.T) {
-	s := newSiteAtLevel(t, 7)
+	s := newSite(t)
 	s.expect(201, "PUT /v1/types/play", "{}")
 	s.expect(400, "GET /v1/events?eventType=opera", "", "This cluster has ", "play")
 	s.expect(400, "PUT "+annOrder, `{"items":[{"eventType":"opera","eventID":"TOR:aida"}]}`, "This cluster has ", `"item":0`)

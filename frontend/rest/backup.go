@@ -21,8 +21,8 @@ var errHeadOnly = errors.New("only the head was asked for")
 type backups struct{ cluster saver }
 
 type saver interface {
-	frontend.StateSaver
 	Backup(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error
+	BackupState(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error
 }
 
 // snapshot serves GET /v1/snapshot, which streams a backup.
@@ -49,7 +49,7 @@ func (b *backups) snapshot(ctx context.Context, x *exchange) error {
 	return err
 }
 
-// backupFunc is the type of Cluster.Backup and StateSaver.BackupState.
+// backupFunc is the type of Cluster.Backup and Cluster.BackupState.
 type backupFunc func(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error
 
 // backupFor returns the function that takes the requested backup: with the history, unless the query has history=false.

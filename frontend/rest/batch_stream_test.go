@@ -25,13 +25,13 @@ import (
 // batchServer is a server on pipes, with a client of one version of HTTP.
 type batchServer struct {
 	t       *testing.T
-	cluster frontend.Cluster
+	cluster Cluster
 	handler *Handler
 	client  *http.Client
 }
 
 // overBothProtocols runs a test in virtual time, over HTTP/1.1 and over HTTP/2.
-func overBothProtocols(t *testing.T, cluster func() frontend.Cluster, config Config, test func(s *batchServer)) {
+func overBothProtocols(t *testing.T, cluster func() Cluster, config Config, test func(s *batchServer)) {
 	for _, name := range []string{"HTTP1", "HTTP2"} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -53,7 +53,7 @@ func overBothProtocols(t *testing.T, cluster func() frontend.Cluster, config Con
 	}
 }
 
-func plainFake() frontend.Cluster { return &restFake{} }
+func plainFake() Cluster { return &restFake{} }
 
 // dialogue is a stream that is open in both directions.
 type dialogue struct {
@@ -189,7 +189,7 @@ func TestStreamsAreLimited(t *testing.T) {
 }
 
 // largeEventsFake returns events of about 32 KiB, so that few lines fill the server's buffer for answers.
-func largeEventsFake() frontend.Cluster {
+func largeEventsFake() Cluster {
 	return &restFake{answer: func(_ context.Context, command dems.Command) (frontend.Reply, error) {
 		reply := agreed(command)
 		reply.Result.Event.Details = &dems.Details{Description: strings.Repeat("x", 32<<10)}
@@ -239,7 +239,7 @@ func TestStalledStreamsLetOtherRequestsPass(t *testing.T) {
 }
 
 func TestClientSendsAllBeforeItReads(t *testing.T) {
-	overBothProtocols(t, func() frontend.Cluster { return &streamFake{} }, Config{}, func(s *batchServer) {
+	overBothProtocols(t, func() Cluster { return &streamFake{} }, Config{}, func(s *batchServer) {
 		const lines = 10_000 // what streamWindowBytes is sized for
 		d := s.open("TORM0001")
 		if _, err := io.Copy(d.lines, bookLines(lines)); err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 // quickCluster responds immediately, so that benchmarks measure only the REST layer.
-type quickCluster struct{ frontend.Cluster }
+type quickCluster struct{ *restFake }
 
 func (quickCluster) Cities(context.Context) (dems.Cities, bool) { return benchmarkCities, true }
 
@@ -64,7 +64,7 @@ func BenchmarkRefusal(b *testing.B) {
 func BenchmarkMapRequest(b *testing.B) { benchmarkRequest(b, "getPlaces", "", http.StatusOK) }
 
 func benchmarkRequest(b *testing.B, name, text string, status int) {
-	h := NewHandler(quickCluster{}, Config{})
+	h := NewHandler(quickCluster{new(restFake)}, Config{})
 	request := validCalls[name].request()
 	body := strings.NewReader("")
 	request.Body = io.NopCloser(body)
@@ -95,7 +95,7 @@ func BenchmarkDecodeBody(b *testing.B) {
 // The clients only write and read prepared bytes, so that most of what is measured is the server:
 // cpu-µs/op is user and system time of both.
 func BenchmarkBookConnections(b *testing.B) {
-	benchmarkConnections(b, NewHandler(quickCluster{}, Config{}))
+	benchmarkConnections(b, NewHandler(quickCluster{new(restFake)}, Config{}))
 }
 
 // BenchmarkEmptyConnections is the same with a handler that does nothing. It measures net/http and

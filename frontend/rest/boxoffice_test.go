@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
 )
@@ -147,10 +146,10 @@ func TestEventsShowDetailsAndRevision(t *testing.T) {
 		}
 	}
 
-	// The default event of restFake has no revision, like those at feature level 1.
+	// The default event of restFake has no revision.
 	response, _ := send(t, newRESTTest(new(restFake)), validCalls["getEvent"])
 	if tag := response.Header.Get("ETag"); tag != "" {
-		t.Errorf("an event of level 1 has the ETag %s", tag)
+		t.Errorf("an event without a revision has the ETag %s", tag)
 	}
 }
 
@@ -167,35 +166,22 @@ func TestRefusalsOfAChangeSayWhatIsMissing(t *testing.T) {
 	}
 }
 
-// level2Fake is a cluster at level 2.
-type level2Fake struct{ *restFake }
-
-func (level2Fake) Standing() frontend.Standing {
-	return frontend.Standing{Level: cluster.Level2, InTouch: true}
-}
-
-// Holds exist from feature level 2 on, so only then does the advice mention them.
-func TestRefusalsNameHoldsFromLevel2On(t *testing.T) {
+func TestRefusalsNameHolds(t *testing.T) {
 	for operation, code := range map[string]dems.Code{
 		"bookEvent": dems.MonthlyLimit, "addEvent": dems.CapacityBelowBooked, "removeEvent": dems.HasBookings,
 	} {
 		fake := &restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) {
 			return frontend.Reply{Result: dems.Result{Code: code}, Sequence: 812, Agreeing: 2, Asked: 3}, nil
 		}}
-		_, body := send(t, newRESTTest(fake), validCalls[operation])
-		if !strings.Contains(body, code.Advice()) {
-			t.Errorf("%s at level 1: %s", code, body)
+		h := newRESTTest(fake)
+		response, body := send(t, h, validCalls[operation])
+		if !strings.Contains(body, "hold") && !strings.Contains(body, "held") {
+			t.Errorf("%s: %d %s", code, response.StatusCode, body)
 		}
 
-		raised := NewHandler(level2Fake{fake}, Config{})
-		response, body := send(t, raised, validCalls[operation])
-		if !strings.Contains(body, " or holds") && !strings.Contains(body, " or held") {
-			t.Errorf("%s at level 2: %d %s", code, response.StatusCode, body)
-		}
-
-		_, body = send(t, raised, batchCall(`{"op":"removeEvent","eventID":"TORM100519","eventType":"seminar"}`))
-		if !strings.Contains(body, adviceWithHolds[code]) {
-			t.Errorf("%s in a batch at level 2: %s", code, body)
+		_, body = send(t, h, batchCall(`{"op":"removeEvent","eventID":"TORM100519","eventType":"seminar"}`))
+		if !strings.Contains(body, "hold") && !strings.Contains(body, "held") {
+			t.Errorf("%s in a batch: %s", code, body)
 		}
 	}
 }

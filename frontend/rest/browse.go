@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/frontend"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/pages"
@@ -23,7 +22,7 @@ type browser struct {
 	zones         *publicZones
 }
 
-func newBrowser(source frontend.Cluster, deadline time.Duration, catalogue *knownCatalogue, callers *authenticator) *browser {
+func newBrowser(source Cluster, deadline time.Duration, catalogue *knownCatalogue, callers *authenticator) *browser {
 	return &browser{
 		pages: pages.NewCache(source, deadline), catalogue: catalogue, authenticator: callers,
 		setup: newSetupTags(source, catalogue), zones: &publicZones{catalogue: catalogue},
@@ -54,9 +53,6 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 
 	b.zones.refresh(ctx, x)
 	b.zones.show(x)
-
-	// The oldest clients cannot parse custom IDs or types, so their pages omit such events.
-	browse.ShortOnly = api.IsClientBeforeLevel3(x.request)
 	return b.servePage(ctx, x, browse)
 }
 
@@ -105,7 +101,7 @@ func (x *exchange) isLongFor(page *pages.Page) bool {
 
 func (x *exchange) pageKey() pages.Key {
 	address := x.request.URL
-	return pages.Key{Path: address.Path, Query: address.RawQuery, ShortOnly: api.IsClientBeforeLevel3(x.request)}
+	return pages.Key{Path: address.Path, Query: address.RawQuery}
 }
 
 // showPage makes page the response. Only a few large responses may be in progress at a time, so a large page first
@@ -147,7 +143,7 @@ func (x *exchange) compress(page *pages.Page) {
 // Modified if the client already has that version.
 func (x *exchange) showTagged(body []byte, tag []string) {
 	x.header["Etag"] = tag
-	if x.anonymousFrom.IsValid() && !api.IsClientBeforeLevel3(x.request) {
+	if x.anonymousFrom.IsValid() {
 		// Proxies may cache anonymous responses. Vary keeps them from serving the response to a caller with a token,
 		// which may have been revoked, or to a web page of another origin.
 		x.header.Set("Cache-Control", "public, max-age=1")

@@ -116,8 +116,7 @@ func TestZonesAreSentToAnonymousCallers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h := rest.NewHandler(atLevel7{fake}, rest.Config{})
-		askManager(t, h, http.MethodPost, "/v1/cluster/upgrade", "")
+		h := rest.NewHandler(fake, rest.Config{})
 		zones := func(user string) string {
 			return askManager(t, h, http.MethodGet, "/v1/events", "", "Dems-User", user).Header().Get("Dems-Zones")
 		}

@@ -5,9 +5,7 @@ import (
 	"sync/atomic"
 
 	"dems"
-	"dems/frontend"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/feature"
 )
 
 // knownCatalogue caches the names that requests may use: the cluster's cities and event types. It implements api.Names.
@@ -23,14 +21,12 @@ type knownCatalogue struct {
 }
 
 type catalogueSource interface {
-	standingSource
-	frontend.Cataloguer
+	Catalogue(ctx context.Context) (dems.Catalogue, error)
 }
 
 // catalogueState is a cluster's types, zones and settings.
 type catalogueState struct {
 	dems.Catalogue
-	isFixed     bool     // the feature level is below 3, so the cluster has only the defaults
 	zonesHeader []string // the value of Dems-Zones; set only in knownCatalogue.last
 }
 
@@ -43,11 +39,7 @@ func newKnownCatalogue(source catalogueSource, cities *knownCities) *knownCatalo
 // read fetches the catalogue from the nodes, and caches it.
 func (k *knownCatalogue) read(ctx context.Context) (catalogueState, error) {
 	catalogue, err := k.cluster.Catalogue(ctx)
-	switch {
-	case dems.CodeOf(err) == dems.UpgradeRequired:
-		k.last.Store(new(fixedCatalogue()))
-		return fixedCatalogue(), nil
-	case err != nil:
+	if err != nil {
 		return catalogueState{}, err
 	}
 
@@ -56,21 +48,12 @@ func (k *knownCatalogue) read(ctx context.Context) (catalogueState, error) {
 }
 
 // types returns the cached types. It returns nil, which dems.Catalogue takes for the built-in types, before the first
-// read and below feature level 3.
+// read.
 func (k *knownCatalogue) types() []dems.NamedType {
-	if last := k.last.Load(); last != nil && !last.isFixed {
+	if last := k.last.Load(); last != nil {
 		return last.Types
 	}
 	return nil
-}
-
-// fixedCatalogue returns the catalogue of a cluster below feature level 3: the built-in types and the default settings.
-func fixedCatalogue() catalogueState {
-	fixed := catalogueState{Catalogue: dems.Catalogue{Settings: dems.DefaultSettings()}, isFixed: true}
-	for _, eventType := range dems.EventTypes {
-		fixed.Types = append(fixed.Types, dems.NamedType{Name: eventType.String()})
-	}
-	return fixed
 }
 
 // fresh returns the catalogue with every change that was acknowledged before the call. It has no cities.
@@ -87,10 +70,10 @@ func (k *knownCatalogue) get(ctx context.Context, wanted ...dems.City) (dems.Cat
 	return dems.Catalogue{Cities: cities, Types: k.types()}, err
 }
 
-// readOnce fills the cache during the first request at a level that allows custom types. That way, if the majority is
-// lost later, FreshTypes already knows whether the cluster has any custom types.
+// readOnce fills the cache during the first request. That way, if the majority is lost later, FreshTypes already
+// knows whether the cluster has any custom types.
 func (k *knownCatalogue) readOnce(ctx context.Context) {
-	if k.hasAsked.Load() || !feature.Has(k.cluster.Standing().Level, feature.Catalogue) || k.hasAsked.Swap(true) {
+	if k.hasAsked.Load() || k.hasAsked.Swap(true) {
 		return
 	}
 
@@ -107,36 +90,19 @@ func (k *knownCatalogue) Cities(ctx context.Context, wanted ...dems.City) (dems.
 // FreshTypes implements api.Names. If the nodes can't be read and the cluster had no custom types at the last read, it
 // assumes that there are still none. An unknown type is then rejected as invalid, instead of with Unavailable.
 func (k *knownCatalogue) FreshTypes(ctx context.Context) ([]dems.NamedType, error) {
-	ctx, cancel := context.WithTimeout(ctx, newNameTimeoutFor(k.cluster, feature.Catalogue))
+	ctx, cancel := context.WithTimeout(ctx, newNameTimeout)
 	defer cancel()
 
 	state, err := k.fresh(ctx)
-	switch {
-	case err == nil:
+	if err == nil {
 		return state.Types, nil
-	case !feature.Has(k.cluster.Standing().Level, feature.Catalogue):
-		// Custom types can't exist at this level. The level is checked after the read, which may have revealed a higher
-		// one.
-		return nil, nil
 	}
-
 	if known := k.types(); len(known) == len(dems.EventTypes) {
 		return known, nil
 	}
 	return nil, dems.Errorf(dems.Unavailable,
 		"This front end does not know the event type in the request, and cannot reach a majority of the nodes to check whether "+
 			"it was added recently. Check the type, or retry.")
-}
-
-// mayHaveOwnNames reports whether the cluster's feature level allows custom IDs and types. If the last known level
-// doesn't, it asks the nodes, because the level may just have been raised.
-func (k *knownCatalogue) mayHaveOwnNames(ctx context.Context) (bool, error) {
-	if feature.Has(k.cluster.Standing().Level, feature.Catalogue) {
-		return true, nil
-	}
-
-	state, err := k.fresh(ctx)
-	return !state.isFixed, err
 }
 
 // parseBrowse checks the parameters of a request for events.

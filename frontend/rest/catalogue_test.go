@@ -15,8 +15,6 @@ import (
 	"testing/synctest"
 
 	"dems"
-	"dems/cluster"
-	"dems/frontend"
 	"dems/test/fakecluster"
 )
 
@@ -27,7 +25,7 @@ const (
 
 // A type's name is case-insensitive, and its plural means the same type. But the s of "class" is not a plural ending.
 func TestTypes(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	other := s.viaNewFrontEnd(s.cluster)
 	other.expect(400, "GET /v1/events/play", "", "invalid_event_type", "demsctl type add")
 
@@ -45,7 +43,7 @@ func TestTypes(t *testing.T) {
 }
 
 func TestTypeWithAnEmptyBodyOfUnknownLength(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	request := httptest.NewRequest("PUT", "http://localhost/v1/types/play", strings.NewReader(""))
 	request.ContentLength = -1
 	request.Header.Set("Dems-User", s.user)
@@ -59,7 +57,7 @@ func TestTypeWithAnEmptyBodyOfUnknownLength(t *testing.T) {
 
 // Each request goes to a new front end, which hasn't heard of the type yet.
 func TestNewTypeWorksAtOnceInEveryPlace(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(201, "PUT /v1/types/play", "")
 	s.expect(201, "PUT "+hamlet, `{"capacity":2,"date":"2031-01-15"}`)
 	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":2}`)
@@ -79,7 +77,7 @@ func TestNewTypeWorksAtOnceInEveryPlace(t *testing.T) {
 
 // A request must become the same command on every front end, whether or not that front end knows the type "play".
 func TestRepeatedAddTypeIsReplayedAnywhere(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(201, "PUT /v1/types/play", "")
 	s.expect(200, "GET /v1/types", "") // this front end now knows the type
 
@@ -90,7 +88,7 @@ func TestRepeatedAddTypeIsReplayedAnywhere(t *testing.T) {
 
 func TestStreamUsesTheTypesThatItAdds(t *testing.T) {
 	const event = `{"op":"addEvent","eventType":"%s","eventID":"TOR:a","capacity":1,"date":"2031-01-15"}`
-	answers := newSiteAtLevel(t, 3).expectBatch("400 201 201 400 201 201 201 200",
+	answers := newSite(t).expectBatch("400 201 201 400 201 201 201 200",
 		fmt.Sprintf(event, "play"), // 400: the type doesn't exist yet
 		`{"op":"addType","eventType":"play","label":""}`,
 		fmt.Sprintf(event, "plays"),
@@ -113,13 +111,8 @@ func TestStreamUsesTheTypesThatItAdds(t *testing.T) {
 // watchedCluster counts the reads of the catalogue, and can hold them up.
 type watchedCluster struct {
 	*fakecluster.Cluster
-	level cluster.Level
 	reads atomic.Int32
 	gate  chan struct{} // reads wait until it is closed; nil: they do not wait
-}
-
-func (w *watchedCluster) Standing() frontend.Standing {
-	return frontend.Standing{Level: w.level, InTouch: true}
 }
 
 func (w *watchedCluster) Catalogue(ctx context.Context) (dems.Catalogue, error) {
@@ -138,8 +131,8 @@ func (w *watchedCluster) Catalogue(ctx context.Context) (dems.Catalogue, error) 
 }
 
 func TestOnlyUnknownTypesCostARead(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
-	watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3}
+	s := newSite(t)
+	watched := &watchedCluster{Cluster: s.cluster}
 	s = s.viaNewFrontEnd(watched)
 	s.expect(201, "PUT /v1/types/play", "")
 	s.expect(200, "GET /v1/events/seminar", "")
@@ -165,11 +158,11 @@ func TestOnlyUnknownTypesCostARead(t *testing.T) {
 // A front end that can't read the catalogue can't check an unknown type. If the cluster had no custom types at the last
 // read, it rejects the type as invalid (400). Otherwise, it reports that it is unavailable (503).
 func TestWithoutAMajorityOnlyAClusterWithoutOwnTypesRefusesOne(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	synctest.Test(t, func(t *testing.T) {
 		s.t = t
 		expectAfterLoss := func(status int) {
-			watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3}
+			watched := &watchedCluster{Cluster: s.cluster}
 			frontEnd := s.viaNewFrontEnd(watched)
 			frontEnd.expect(200, "GET /v1/events/seminar", "")
 
@@ -186,9 +179,9 @@ func TestWithoutAMajorityOnlyAClusterWithoutOwnTypesRefusesOne(t *testing.T) {
 // Requests with unknown types share one read of the catalogue, but not one that began before they arrived, because that
 // could miss a new type.
 func TestUnknownTypesShareOnlyLaterReads(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	synctest.Test(t, func(t *testing.T) {
-		watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3}
+		watched := &watchedCluster{Cluster: s.cluster}
 		s.t = t
 		s = s.viaNewFrontEnd(watched)
 		s.expect(200, "GET /v1/events/seminar", "")
@@ -216,53 +209,48 @@ func TestUnknownTypesShareOnlyLaterReads(t *testing.T) {
 	})
 }
 
-// Custom types can't exist below feature level 3, so there an unknown type is invalid even if the nodes don't respond.
+// A front end that has never read the catalogue can't know whether a type exists.
 func TestUnknownTypeWithoutMajority(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	synctest.Test(t, func(t *testing.T) {
 		s.t = t
-		for level, status := range map[cluster.Level]int{cluster.Level2: 400, cluster.Level3: 503} {
-			silent := &watchedCluster{Cluster: s.cluster, level: level, gate: make(chan struct{})}
-			s.viaNewFrontEnd(silent).expect(status, "GET /v1/events/play", "")
-		}
+		silent := &watchedCluster{Cluster: s.cluster, gate: make(chan struct{})}
+		s.viaNewFrontEnd(silent).expect(503, "GET /v1/events/play", "")
 	})
 }
 
 func TestSettings(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
-	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3}`) // the default
+	s := newSite(t)
+	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3,"closeWhenOver":false,"closeAtEnd":false,"offlineDoors":false}`) // the defaults
 	for _, limit := range []string{"null", "1000", "0"} {
-		body := `{"monthlyLimit":` + limit + "}"
-		s.expect(200, "PUT /v1/settings", body, body)
-		s.viaNewFrontEnd(s.cluster).expect(200, "GET /v1/settings", "", body)
+		field := `{"monthlyLimit":` + limit
+		s.expect(200, "PUT /v1/settings", field+"}", field+",")
+		s.viaNewFrontEnd(s.cluster).expect(200, "GET /v1/settings", "", field+",")
 	}
 
 	for _, body := range []string{`{}`, `{"monthlyLimit":1001}`, `{"monthlyLimit":""}`, `{"limit":1}`} {
 		s.expect(400, "PUT /v1/settings", body, "malformed_request")
 	}
 
-	s.expect(409, "PUT /v1/settings", `{"closeWhenOver":true}`, "upgrade_required")
-
 	// The limit on bookings in other cities is now 0, so the advice must not quote the default of three.
-	s = s.viaNewFrontEnd(&watchedCluster{Cluster: s.cluster, level: cluster.Level3})
 	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":2}`)
 	s.expect(409, "POST /v1/customers/MTLC0001/bookings", `{"eventType":"seminar","eventID":"TORM100131"}`,
 		"monthly_limit", lacks("three"))
 }
 
 func TestAPutKeepsTheSettingsThatItOmits(t *testing.T) {
-	s := newSiteAtLevel(t, 7)
-	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3,"closeWhenOver":false}`)
-	s.expect(200, "PUT /v1/settings", `{"closeWhenOver":true}`, `{"monthlyLimit":3,"closeWhenOver":true}`)
-	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":null}`, `{"monthlyLimit":null,"closeWhenOver":true}`)
-	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":5,"closeWhenOver":false}`, `{"monthlyLimit":5,"closeWhenOver":false}`)
+	s := newSite(t)
+	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3,"closeWhenOver":false,`)
+	s.expect(200, "PUT /v1/settings", `{"closeWhenOver":true}`, `{"monthlyLimit":3,"closeWhenOver":true,`)
+	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":null}`, `{"monthlyLimit":null,"closeWhenOver":true,`)
+	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":5,"closeWhenOver":false}`, `{"monthlyLimit":5,"closeWhenOver":false,`)
 	for _, body := range []string{`{"closeWhenOver":null}`, `{"closeWhenOver":"true"}`, `{"closeWhenOver":true,"monthlyLimit":""}`} {
 		s.expect(400, "PUT /v1/settings", body, "malformed_request")
 	}
 }
 
 func TestZones(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(200, "GET /v1/registry", "", `{"city":"MTL","name":"Montreal","zone":"America/Toronto"}`)
 
 	s.expect(400, "PUT /v1/cities/VAN", `{"zone":"America/Vancouver"}`, "must also include its name")
@@ -286,38 +274,9 @@ func TestZones(t *testing.T) {
 	s.expect(200, "GET /v1/registry", "", `{"city":"VAN","name":"Van","zone":"America/Vancouver"}`)
 }
 
-func TestCatalogueBelowItsLevel(t *testing.T) {
-	s := newSiteAtLevel(t, 2)
-	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":2}`)
-	s.expect(200, "GET /v1/types", "", builtInTypes+"]}")
-	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3}`)
-	s.expect(200, "GET /v1/registry", "", lacks("zone"))
-	s.expect(400, "GET /v1/events/play", "", "invalid_event_type")
-	s.expect(400, "PUT "+hamlet, `{"capacity":2,"date":"2031-01-15"}`, "invalid_event_type")
-
-	for request, body := range map[string]string{
-		"PUT /v1/types/play":                  "",
-		"PUT /v1/settings":                    `{"monthlyLimit":3}`,
-		"PUT /v1/cities/TOR":                  `{"zone":"UTC"}`,
-		"PUT /v1/events/seminar/TOR:a":        `{"capacity":2,"date":"2031-01-15"}`,
-		"PUT /v1/events/seminar/TORM100131":   `{"endDate":"2031-01-15"}`,
-		"GET /v1/customers/TORC:1/bookings":   "",
-		"GET /v1/events?eventID=TORM100131":   "",
-		"GET /v1/changes?customerID=TORC:ann": "",
-
-		"DELETE /v1/events/seminar/TORM100131?to=seminar/TORM110131": "",
-	} {
-		s.expect(409, request, body, "upgrade_required")
-	}
-
-	// Only the second line has a custom ID, which needs level 3.
-	const book = `{"op":"bookEvent","customerID":"%s","eventType":"seminar","eventID":"TORM100131"}`
-	s.expectBatch("201 409 201", fmt.Sprintf(book, "TORC0001"), fmt.Sprintf(book, "TORC:1"), fmt.Sprintf(book, "TORC0002"))
-}
-
 // Custom user IDs survive URLs unchanged, and similar ones remain different customers, each with one booking.
 func TestOwnUserIDsStayThemselves(t *testing.T) {
-	s := newSiteAtLevel(t, 3).as("TORM:Box|Office")
+	s := newSite(t).as("TORM:Box|Office")
 	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":20}`)
 
 	customers := []string{
@@ -342,12 +301,12 @@ func TestOwnUserIDsStayThemselves(t *testing.T) {
 }
 
 func TestCursorsOfOwnEvents(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(201, "PUT /v1/types/play", "")
 
 	// All events run on 10 January 2031, and are listed in the expected order: by first day, slot and start time, and
 	// then by type and ID. A short ID has its slot in its fourth letter (M for morning, E for evening), and its
-	// startTime is ignored. No start time sorts first. See dems.PlaceOf.
+	// startTime is ignored. No start time sorts first. See dems.StartOf.
 	events := []struct{ key, details string }{
 		{"seminar/TOR:..", `,"date":"2031-01-09","endDate":"2031-01-12"`},
 		{"seminar/TORM100131", `,"startTime":"11:00"`},
@@ -387,7 +346,7 @@ func TestCursorsOfOwnEvents(t *testing.T) {
 }
 
 func TestNewDateAndRemovalToATarget(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(201, "PUT /v1/types/play", "")
 	s.expect(400, "PUT "+hamlet, `{"capacity":2}`, "needs a date")
 	s.expect(201, "PUT "+hamlet, `{"capacity":2,"date":"2031-01-15","title":"Hamlet","startTime":"19:30"}`,

@@ -9,7 +9,6 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/feature"
 	"dems/internal/program/input"
 )
 
@@ -23,10 +22,9 @@ func (a *administration) upgrade(ctx context.Context, x *exchange) error {
 	level := cluster.MaxLevel
 	if x.query.Has("to") {
 		to, err := strconv.ParseUint(x.query.Get("to"), 10, 8)
-		if err != nil || !feature.Has(uint8(to), feature.Topology) { // the lowest level that a cluster can be raised to
+		if err != nil || to < 2 { // nothing can be raised to the lowest level
 			return api.Malformed("The to query parameter must be a feature level from 2 to %d, the highest that this front "+
-				"end supports.",
-				cluster.MaxLevel)
+				"end supports.", cluster.MaxLevel)
 		}
 		level = cluster.Level(to)
 	}

@@ -46,8 +46,8 @@ type laggingFake struct {
 // These are the values of frontend.Standing.InTouch.
 const withMajority, withoutMajority = true, false
 
-func newLaggingFake(level cluster.Level, inTouch bool) *laggingFake {
-	return &laggingFake{standing: frontend.Standing{Level: level, InTouch: inTouch}}
+func newLaggingFake(inTouch bool) *laggingFake {
+	return &laggingFake{standing: frontend.Standing{Level: cluster.Floor, InTouch: inTouch}}
 }
 
 func (f *laggingFake) Standing() frontend.Standing { return f.standing }
@@ -104,8 +104,7 @@ func TestNewCityWorksAtOnce(t *testing.T) {
 		{validCalls["getIdentity"].withBearer("token"), 401},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			// Adding a city needs level 2, but the front end hasn't noticed that upgrade either.
-			fake, config := newLaggingFake(cluster.Level1, withMajority), Config{}
+			fake, config := newLaggingFake(withMajority), Config{}
 			if test.headers != nil { // the call has a token
 				config.Verify = fake.verify
 			}
@@ -121,7 +120,7 @@ func TestNewCityWorksAtOnce(t *testing.T) {
 // Requests with an unknown city share one read of the cities, but not one that began before they arrived.
 func TestUnknownCitiesShareOnlyLaterReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := newLaggingFake(cluster.Level2, withMajority)
+		fake := newLaggingFake(withMajority)
 		h := NewHandler(fake, Config{})
 		// Neither a known city nor a malformed ID causes a read.
 		expectStatus(t, h, validCalls["getEvent"], http.StatusOK)
@@ -142,17 +141,10 @@ func TestUnknownCitiesShareOnlyLaterReads(t *testing.T) {
 	})
 }
 
-// Cities can't be added at level 1, so an unknown one is rejected after newLevelTimeout (100 ms). At level 2, it might
-// exist.
+// An unknown city might just have been added.
 func TestUnknownCityWithoutMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		started := time.Now()
-		expectStatus(t, NewHandler(newLaggingFake(cluster.Level1, withoutMajority), Config{}), inVancouver, 400)
-		if took := time.Since(started); took > 100*time.Millisecond {
-			t.Errorf("at level 1 the refusal takes %v", took)
-		}
-
-		expectStatus(t, NewHandler(newLaggingFake(cluster.Level2, withoutMajority), Config{}), inVancouver, 503)
+		expectStatus(t, NewHandler(newLaggingFake(withoutMajority), Config{}), inVancouver, 503)
 	})
 }
 
@@ -161,7 +153,7 @@ func TestUnknownCityWithoutMajority(t *testing.T) {
 func TestUnconfirmedMembersNameTheFlag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for inTouch, wantMentions := range map[bool]int{withoutMajority: 1, withMajority: 0} {
-			fake := newLaggingFake(cluster.Level1, inTouch)
+			fake := newLaggingFake(inTouch)
 			fake.citiesUnknown, fake.checks = true, []frontend.Check{{Name: "cities", Err: context.DeadlineExceeded}}
 			h := NewHandler(fake, Config{})
 

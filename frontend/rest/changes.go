@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -27,12 +28,17 @@ const (
 
 // feeds serves the change feed and exports. These requests can last a long time, so they have separate load limits.
 type feeds struct {
-	feed          frontend.Feed
+	feed          feedSource
 	catalogue     *knownCatalogue
 	authenticator *authenticator
 	deadline      time.Duration
 	running       context.Context // ends when the server begins to shut down
 	lost          lostChanges
+}
+
+type feedSource interface {
+	Changes(ctx context.Context, query frontend.ChangesQuery) (frontend.ChangePage, error)
+	Export(ctx context.Context, city dems.City, begin func(frontend.Export) (io.Writer, error)) error
 }
 
 // register registers the metric that counts the consumers.
@@ -63,7 +69,7 @@ type consumer struct {
 	x             *exchange
 	authenticator *authenticator
 	running       context.Context
-	feed          frontend.Feed
+	feed          feedSource
 	lost          *lostChanges
 	query         frontend.ChangesQuery
 	broken        error // the error from writing to the client; once it is set, nothing more is sent
@@ -167,10 +173,6 @@ func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.C
 		return page, err
 	}
 
-	if err := c.checkReadable(&page); err != nil {
-		return page, err
-	}
-
 	c.query.Start, c.query.Continues = frontend.StartAfter, true
 	c.query.After, c.query.Check = page.End, page.EndCheck
 	return page, c.authenticator.verifyAgain(ctx, c.x)
@@ -201,7 +203,7 @@ func (c *consumer) write(ctx context.Context, change *dems.Change, after string)
 		}
 		return output[:0]
 	}
-	c.x.output = spill(append(api.AppendChange(c.x.output, c.x.request, c.seen(change), spill), after...))
+	c.x.output = spill(append(c.seen(change).AppendJSON(c.x.output, spill), after...))
 	return c.broken
 }
 

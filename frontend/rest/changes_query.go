@@ -141,23 +141,7 @@ func (f *feeds) changeFilter(ctx context.Context, x *exchange) (filter dems.Chan
 	}
 
 	filter.Type, filter.TypeName = browse.Type, browse.TypeName
-	if filter, err = narrow(filter, x.who); err != nil {
-		return filter, err
-	}
-	return filter, f.checkLevel(ctx, &filter)
-}
-
-// checkLevel rejects a filter that contains a custom ID if the cluster's feature level doesn't support custom IDs.
-func (f *feeds) checkLevel(ctx context.Context, filter *dems.ChangeFilter) error {
-	if !filter.ID.IsOwn() && !filter.Customer.IsOwn() {
-		return nil
-	}
-
-	possible, err := f.catalogue.mayHaveOwnNames(ctx)
-	if err == nil && !possible {
-		return &dems.Error{Code: dems.UpgradeRequired}
-	}
-	return err
+	return narrow(filter, x.who)
 }
 
 // checkFilterIDs validates the parameters customerID and eventID. To produce the same errors as an operation, it parses

@@ -6,31 +6,13 @@ import (
 
 	"dems"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/feature"
 )
 
 // A front end learns of a new city when it next polls the nodes, but a client may use the city before that. So before
 // it rejects a request because of an unknown city, the front end reads the current cities from the nodes.
 
-const (
-	// newNameTimeout is how long a request waits for the nodes to say whether an unknown city or type was just added.
-	newNameTimeout = 2 * time.Second
-	// newLevelTimeout replaces newNameTimeout if no majority is responding and the last known feature level doesn't
-	// allow adding cities or types. The name can then exist only if the level was also raised without this front end
-	// noticing. That is unlikely, and so is a successful read, so the request waits only briefly before it is rejected.
-	newLevelTimeout = 100 * time.Millisecond
-)
-
-// newNameTimeoutFor returns how long to wait for the nodes when checking an unknown name. needed is the feature that a
-// cluster requires for adding such names.
-func newNameTimeoutFor(cluster standingSource, needed feature.Feature) time.Duration {
-	// While a majority is responding, wait the full time even if the level seems too low. A restored cluster appears to
-	// be at level 1 for its first moments, and the read finds the real cities and types.
-	if standing := cluster.Standing(); standing.InTouch || feature.Has(standing.Level, needed) {
-		return newNameTimeout
-	}
-	return newLevelTimeout
-}
+// newNameTimeout is how long a request waits for the nodes to say whether an unknown city or type was just added.
+const newNameTimeout = 2 * time.Second
 
 // knownCities provides the cluster's cities. It reads them from the nodes only if a request uses an unknown one.
 type knownCities struct {
@@ -39,7 +21,6 @@ type knownCities struct {
 }
 
 type citySource interface {
-	standingSource
 	Cities(ctx context.Context) (dems.Cities, bool)
 	FreshCities(ctx context.Context) (dems.Cities, error)
 }
@@ -64,17 +45,11 @@ func (k *knownCities) complete(ctx context.Context, known dems.Cities, wanted ..
 		return known, nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, newNameTimeoutFor(k.cluster, feature.Topology))
+	ctx, cancel := context.WithTimeout(ctx, newNameTimeout)
 	defer cancel()
 
-	fresh, err := k.reads.fresh(ctx)
-	switch {
-	case err == nil:
+	if fresh, err := k.reads.fresh(ctx); err == nil {
 		return fresh, nil
-	case !feature.Has(k.cluster.Standing().Level, feature.Topology):
-		// Cities can't be added at this level. The level is checked after the read, which may have revealed a higher
-		// one.
-		return known, nil
 	}
 	return nil, dems.Errorf(dems.Unavailable,
 		"This front end does not know the city in the request, and cannot reach a majority of the nodes to check whether it was "+

@@ -31,12 +31,12 @@ func TestRegistry(t *testing.T) {
 	_, body := send(t, h, validCalls["getRegistry"])
 	want := `{"cities":[{"city":"MTL","name":"Montreal"},{"city":"OTW","name":"Ottawa"},{"city":"TOR","name":"Toronto"}],` +
 		`"nodes":[{"id":"n1","address":"127.0.0.1:7001","version":"1.0.0","registered":"2026-05-10T09:30:00.125Z","incarnation":2}],` +
-		`"frontEnds":[{"id":"fe1","address":"http://127.0.0.1:8080","version":"1.0.0","registered":"2026-05-10T09:30:00.125Z"}]}`
+		`"frontEnds":[{"id":"fe1","address":"http://127.0.0.1:8080","version":"1.0.0","registered":"2026-05-10T09:30:00.125Z"}],"level":10}`
 	if body != want {
 		t.Errorf("got  %s\nwant %s", body, want)
 	}
 	h = newRESTTest(&restFake{registry: func(context.Context) (cluster.Registry, error) { return cluster.Registry{}, nil }})
-	if _, body := send(t, h, validCalls["getRegistry"]); body != `{"cities":[],"nodes":[],"frontEnds":[]}` {
+	if _, body := send(t, h, validCalls["getRegistry"]); body != `{"cities":[],"nodes":[],"frontEnds":[],"level":10}` {
 		t.Errorf("an empty registry is %s", body)
 	}
 }

@@ -98,8 +98,6 @@ type Config struct {
 	SignIns func() []access.SignIn
 	// Guests lets guests sign in by email. It is for demsd, whose Verify also checks their tokens. Default: they can't.
 	Guests guestService
-	// Accounts is like Guests, but without the limits on accounts. It is ignored if Guests is set.
-	Accounts accountService
 	// NoPaidHolds keeps guests who have signed in by email from holding seats of paid events, and from joining their
 	// waiting lists. Default false: anybody with a mailbox can then keep those seats from the shop.
 	NoPaidHolds bool
@@ -138,9 +136,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.SignIns == nil {
 		c.SignIns = func() []access.SignIn { return nil }
-	}
-	if c.Guests == nil && c.Accounts != nil {
-		c.Guests = plainAccounts{c.Accounts}
 	}
 	if c.Memory == nil {
 		c.Memory = func() int64 { return math.MaxInt64 }

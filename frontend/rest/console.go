@@ -30,29 +30,20 @@ func (c *consoleFiles) routes() []route {
 		{method: http.MethodGet, path: "/", may: everybody, console: true, serve: c.serve},
 		{method: http.MethodGet, path: "/console/{file}", may: everybody, console: true, serve: c.serve},
 		{method: http.MethodGet, path: "/console/{folder}/{file}", may: everybody, console: true, serve: c.serve},
-		{method: http.MethodGet, path: "/embed/{file}", may: everybody, console: true, serve: c.serveEmbedded},
-		{method: http.MethodGet, path: "/embed/{folder}/{file}", may: everybody, console: true, serve: c.serveEmbedded},
+		{method: http.MethodGet, path: "/embed/hall.js", may: everybody, console: true, serve: c.serveEmbedded},
 		{method: http.MethodGet, path: "/%23{fragment:sign-in.+}", may: everybody, console: true, serve: redirectEscapedLink},
 	}
 }
 
-// serveEmbedded serves the scripts of the <dems-hall> element to web pages of any origin. If an origin isn't allowed to
+// serveEmbedded serves the script of the <dems-hall> element to web pages of any origin. If an origin isn't allowed to
 // use the API, the element can then still load, and display an error that says so.
 //
 // Online shops link to hall.js at a fixed URL, so browsers revalidate it on each visit. A small loader at that URL
 // would not help, because they would revalidate the loader instead. The script includes its styles, so that it works
 // under a strict content security policy.
 func (c *consoleFiles) serveEmbedded(_ context.Context, x *exchange) error {
-	name := fileName(x)
-	if !strings.HasSuffix(name, ".js") {
-		return &dems.Error{Code: dems.NotFound}
-	}
-	if name == "hall.js" {
-		name = assets.Element
-	}
-
 	x.header.Set("Access-Control-Allow-Origin", "*")
-	return c.sendFile(x, name)
+	return c.sendFile(x, assets.Element)
 }
 
 // serve serves a file of the console. The files contain no data, so any web page may link or redirect to them. Identity

@@ -66,7 +66,7 @@ func TestConsole(t *testing.T) {
 	if len(files) < 2 { // guards against a pattern that no longer finds the page's files
 		t.Fatalf("the page names %v", files)
 	}
-	for _, file := range append(files, "/", "/embed/hall.js", "/console/door-worker.js", "/console/console.js", "/console/base.css", "/embed/hallstyles.js") {
+	for _, file := range append(files, "/", "/embed/hall.js", "/console/door-worker.js") {
 		response, content := load(file)
 		lifetime := "no-cache"
 		if slices.Contains(files, file) {
@@ -97,7 +97,7 @@ func TestConsole(t *testing.T) {
 	if embedded.Header.Get("Access-Control-Allow-Origin") != "*" || len(packed) > len(plain)/2 || !strings.Contains(plain, "dems-hall") {
 		t.Errorf("the element has %d bytes, and %d with %v", len(plain), len(packed), embedded.Header)
 	}
-	for _, file := range []string{"/console/console.go", "/console/bundle/console-AAAAAAAA.js", "/embed/base.css"} {
+	for _, file := range []string{"/console/console.go", "/console/bundle/console-AAAAAAAA.js"} {
 		if response, _ := load(file); response.StatusCode != 404 || response.Header.Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: %d %v", file, response.StatusCode, response.Header)
 		}

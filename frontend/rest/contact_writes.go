@@ -16,7 +16,7 @@ import (
 )
 
 type contactWriter interface {
-	frontend.Streamer
+	DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error)
 	Do(ctx context.Context, command dems.Command) (frontend.Reply, error)
 }
 

@@ -14,7 +14,7 @@ const (
 )
 
 func TestContactIsStoredFoundAndErased(t *testing.T) {
-	s := newDeskAtLevel(t, 10)
+	s := newDesk(t)
 	s.expect(404, "GET"+zoesContact, "", "contact_not_found")
 	s.expect(201, "PUT"+zoesContact, zoe, `{"outcome":"created","customerID":"TORC:g1"}`)
 	s.expect(200, "GET"+zoesContact, "", `"name":"Zoë Côté","email":"Zoe@Bücher.example","signIn":true`)
@@ -55,7 +55,7 @@ var contactRequests = []struct {
 }
 
 func TestWhoMayUseContacts(t *testing.T) {
-	s := newSiteAtLevel(t, 10)
+	s := newSite(t)
 	for _, user := range []string{"TORM0001", "MTLM0001", "TORC:g1", "TORC:g2", "TORS:web", "TORD:gate"} {
 		for _, caller := range []site{s.as(user), s.withTokens().withBearer(user)} {
 			s.send("PUT"+zoesContact, zoe) // the previous caller may have erased it
@@ -73,17 +73,10 @@ func TestWhoMayUseContacts(t *testing.T) {
 	}
 }
 
-func TestContactsNeedLevel10(t *testing.T) {
-	s := newSiteAtLevel(t, 9)
-	for _, c := range contactRequests {
-		s.expect(409, c.request, c.body, "upgrade_required")
-	}
-}
-
 // "Mark" stands for personal data, which no error may quote. The long values just exceed 200 bytes for a name, and 254
 // for an address or a search.
 func TestInvalidContactChangesNothingAndIsNotQuoted(t *testing.T) {
-	s := newSiteAtLevel(t, 10)
+	s := newSite(t)
 	s.expect(201, "PUT"+zoesContact, zoe)
 	_, before := s.send("GET"+zoesContact, "")
 
@@ -111,7 +104,7 @@ func TestInvalidContactChangesNothingAndIsNotQuoted(t *testing.T) {
 
 // The error can't quote the field, because that may be a name.
 func TestMisspeltContactFieldGetsTheValidOnes(t *testing.T) {
-	s := newSiteAtLevel(t, 10)
+	s := newSite(t)
 	s.expect(400, "PUT"+zoesContact, `{"e-mail":"zoe@example.org"}`, "name, email, signIn")
 	s.expect(400, writeContacts, `{"writes":[{"id":"TORC:g1"}]}`, "customerID, name")
 	s.expect(400, searchContacts, `{"query":"zoe"}`, "text, customerIDs")
@@ -130,7 +123,7 @@ func TestLargestRequestsForContacts(t *testing.T) {
 		return `{"` + field + `":[` + strings.Join(items, ",") + "]}"
 	}
 
-	s := newSiteAtLevel(t, 10)
+	s := newSite(t)
 	s.expect(400, writeContacts, listOf("writes", writes), "malformed_request")
 	s.expect(200, writeContacts, listOf("writes", writes[:1000]), lacks(`"code"`))
 	// Contact 999 exists by now, so ifAbsent fails. Contact 1000 is new.

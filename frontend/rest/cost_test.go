@@ -284,6 +284,10 @@ func (f *costlyFake) Do(ctx context.Context, command dems.Command) (frontend.Rep
 	return reply, f.work(ctx)
 }
 
+func (f *costlyFake) DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error) {
+	return doOne(ctx, f, commands[0])
+}
+
 func (f *costlyFake) Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error) {
 	if err := f.work(ctx); err != nil {
 		return frontend.Reply{}, err

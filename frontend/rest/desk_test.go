@@ -16,9 +16,9 @@ const (
 	classList  = "customer,event,seats,orderID\nclass,seminar/TOR:pan,28,trip\n"
 )
 
-// newDeskAtLevel returns a site for tests of the box-office desk. Its event TOR:pan allows 4 seats per customer.
-func newDeskAtLevel(t *testing.T, level int) site {
-	s := newSiteAtLevel(t, level)
+// newDesk returns a site for tests of the box-office desk. Its event TOR:pan allows 4 seats per customer.
+func newDesk(t *testing.T) site {
+	s := newSite(t)
 	s.expect(201, "PUT /v1/events/seminar/TOR:pan", `{"capacity":300,"date":"2098-06-14","seatsPerCustomer":4}`)
 	return s
 }
@@ -37,7 +37,7 @@ func (s site) wantFound(query, want string) {
 }
 
 func TestTicketSearch(t *testing.T) {
-	s := newDeskAtLevel(t, 8)
+	s := newDesk(t)
 	s.expect(201, "PUT /v1/events/seminar/TOR:past", `{"capacity":9,"date":"2001-01-01"}`)
 	s.as("MTLM0001").expect(201, "PUT /v1/events/seminar/MTL:away", `{"capacity":9,"date":"2098-01-01"}`)
 
@@ -87,7 +87,7 @@ func TestTicketSearch(t *testing.T) {
 
 // A search returns at most 100 tickets (dems.MaxFoundTickets), and its query may have 200 characters.
 func TestTicketSearchIsBounded(t *testing.T) {
-	s := newDeskAtLevel(t, 8)
+	s := newDesk(t)
 	s.expect(201, classOrder, strings.Replace(classItems, "28", "100", 1)+`,"overLimit":true}`)
 	s.expect(200, searchTickets, `{"query":"class"}`, `"ticket":100`, `"more":false`)
 	s.expect(201, "POST /v1/customers/TORC:Class-5a/bookings", `{"eventType":"seminar","eventID":"TOR:pan"}`)
@@ -100,7 +100,7 @@ func TestTicketSearchIsBounded(t *testing.T) {
 }
 
 func TestWhoMayUseTheDesk(t *testing.T) {
-	s := newDeskAtLevel(t, 8)
+	s := newDesk(t)
 	for _, user := range []string{"TORC:Class-4b", "TORD:gate"} {
 		s.as(user).expect(403, searchTickets, `{"query":"1"}`, "forbidden_role")
 		s.withTokens().withBearer(user).expect(403, searchTickets, `{"query":"1"}`, "forbidden_role")
@@ -117,21 +117,15 @@ func TestWhoMayUseTheDesk(t *testing.T) {
 	s.withTokens().withBearer("TORM0001").expect(200, searchTickets, `{"query":"1"}`, `"ticket":1`)
 }
 
-func TestDeskNeedsLevel8(t *testing.T) {
-	s := newDeskAtLevel(t, 7)
-	s.expect(409, searchTickets, `{"query":"1"}`, "upgrade_required")
-	s.expect(409, classOrder, classItems+`,"overLimit":true}`, "upgrade_required")
-	s.expect(200, previewImport+"over-limit=true", classList, "upgrade_required")
-	s.expect(409, "PUT /v1/settings", `{"closeAtEnd":true}`, "upgrade_required")
-
-	s.expect(200, "POST /v1/cluster/upgrade?to=8", "")
-	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3,"closeWhenOver":false,"closeAtEnd":false}`)
-	s.expect(200, "PUT /v1/settings", `{"closeAtEnd":true}`, `{"monthlyLimit":3,"closeWhenOver":false,"closeAtEnd":true}`)
+func TestCloseAtEndIsASetting(t *testing.T) {
+	s := newSite(t)
+	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3,"closeWhenOver":false,"closeAtEnd":false,`)
+	s.expect(200, "PUT /v1/settings", `{"closeAtEnd":true}`, `{"monthlyLimit":3,"closeWhenOver":false,"closeAtEnd":true,`)
 	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":5,"closeWhenOver":true}`, `"closeAtEnd":true`)
 }
 
 func TestUploadOverLimit(t *testing.T) {
-	s := newDeskAtLevel(t, 8)
+	s := newDesk(t)
 
 	s.expect(200, previewImport, classList, "too_many_seats", "over-limit")
 	s.expect(200, s.requestAfterPreview("over-limit=true", classList, `"booked":1`), classList, `"booked":1`)

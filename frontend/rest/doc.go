@@ -1,6 +1,6 @@
 // Package rest is the HTTP API of a front end: routes, strict decoding, and error responses. It authenticates the
 // caller, checks that the caller's role may use the route, and applies the load limits. It never applies a booking
-// rule: a frontend.Cluster executes every operation.
+// rule: a Cluster executes every operation.
 //
 // Handler (handler.go) assembles the components and takes each request through its checks. The route table (routes.go)
 // specifies the function that serves each route. A component receives only the methods of the cluster that it calls.
@@ -9,7 +9,7 @@
 // The code uses these terms:
 //   - A problem is an error response in the format of RFC 9457. Its detail, or advice, tells the client what to do.
 //   - A refusal is the rejection of a request, either by the front end or by the nodes.
-//   - An "own" ID or type is a custom one. Clusters support them from feature level 3.
+//   - An "own" ID or type is a custom one.
 //   - A pass records which load limits a request counts towards, and a slot is its permission for an expensive
 //     operation or a large response. See package admission.
 //

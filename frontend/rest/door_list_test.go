@@ -18,7 +18,7 @@ const (
 )
 
 func TestDoorList(t *testing.T) {
-	s := newDeskAtLevel(t, 9)
+	s := newDesk(t)
 	door, tickets := s.as("TORD:gate"), s.buy("/v1/customers/TORC:ann/orders/secret-order", panItem)
 	door.expect(409, doorList, "", "offline_doors_disabled")
 	s.expect(200, "PUT /v1/settings", `{"offlineDoors":true}`, `"monthlyLimit":3`, `"offlineDoors":true`)
@@ -63,7 +63,7 @@ func TestDoorList(t *testing.T) {
 // A scanner that was offline reports its scans later, with their time in scannedAt. A check-out or an undo can specify
 // the time of the check-in that it means, in checkedIn.
 func TestLateScans(t *testing.T) {
-	s := newDeskAtLevel(t, 9)
+	s := newDesk(t)
 	door, tickets := s.as("TORD:gate"), s.buy("/v1/customers/TORC:ann/orders/o", panItem)
 	code := `{"code":"` + tickets[0].Code + `"` // an open JSON object, to which the requests add fields
 	in, out, undo := "POST "+pan+"/check-ins", "POST "+pan+"/check-outs", "DELETE "+pan+"/check-ins/1?checkedIn="
@@ -90,13 +90,4 @@ func TestLateScans(t *testing.T) {
 	// only as checkedIn, never as the time of the change.
 	door.expectBatch("201", `{"op":"checkIn","eventType":"seminar","eventID":"TOR:pan",`+code[1:]+`,"scannedAt":"1969-01-01T00:00:00Z"}`)
 	s.expect(200, "GET /v1/changes", "", checkedIn, lacks(`"time":"`+at), lacks("scannedAt"), lacks("1970-"))
-}
-
-func TestOfflineDoorsNeedLevel9(t *testing.T) {
-	s := newDeskAtLevel(t, 8)
-	s.expect(409, doorList, "", "upgrade_required")
-	s.expect(409, "PUT /v1/settings", `{"offlineDoors":true}`, "upgrade_required")
-	s.expect(409, "POST "+pan+"/check-ins", `{"ticket":1,"scannedAt":"2031-06-14T19:00:00Z"}`, "upgrade_required")
-	s.expect(409, "DELETE "+pan+"/check-ins/1?checkedIn=2031-06-14T19:00:00Z", "", "upgrade_required")
-	s.expect(200, "GET /v1/settings", "", lacks("offlineDoors"))
 }

@@ -22,11 +22,6 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 	}
 
 	x.clearWriteDeadline()
-	lines, err := f.readableExport(ctx, x, filter.City)
-	if err != nil {
-		return err
-	}
-
 	err = f.feed.Export(ctx, filter.City, func(export frontend.Export) (io.Writer, error) {
 		if err := f.authenticator.verifyAgain(ctx, x); err != nil {
 			return nil, err
@@ -36,7 +31,7 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 		if x.request.Method == http.MethodHead {
 			return nil, errHeadOnly
 		}
-		return lines, x.send()
+		return stream{&x.response}, x.send()
 	})
 	if errors.Is(err, errHeadOnly) {
 		return x.send()

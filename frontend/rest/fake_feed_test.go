@@ -9,12 +9,12 @@ import (
 	"dems/frontend"
 )
 
-// Changes implements frontend.Feed. The values are arbitrary. They fill the optional fields of a change, so that send
+// Changes implements Cluster. The values are arbitrary. They fill the optional fields of a change, so that send
 // compares those with openapi.json.
 func (f *restFake) Changes(_ context.Context, query frontend.ChangesQuery) (frontend.ChangePage, error) {
 	f.called("Changes")
 	manager := userIdentity("TORM2345").User
-	end := dems.Position{Index: 813, Place: 2} // the third change of log entry 813
+	end := dems.Position{Index: 813, Offset: 2} // the third change of log entry 813
 	changes := []dems.Change{
 		{
 			ID: dems.Position{Index: 813}, Outcome: dems.Updated, Revision: 7,
@@ -28,7 +28,7 @@ func (f *restFake) Changes(_ context.Context, query frontend.ChangesQuery) (fron
 			}},
 		},
 		{
-			ID: dems.Position{Index: 813, Place: 1}, Outcome: dems.Held, Expires: restTime,
+			ID: dems.Position{Index: 813, Offset: 1}, Outcome: dems.Held, Expires: restTime,
 			Command: dems.Command{
 				Op: dems.HoldSeat, Time: restTime, By: montrealer, Customer: montrealer, Event: conference, Seconds: 60,
 			},
@@ -50,7 +50,7 @@ func (f *restFake) Changes(_ context.Context, query frontend.ChangesQuery) (fron
 	return frontend.ChangePage{Cluster: cluster.ID{0xab}, After: query.After, End: end, Count: 3, Changes: all}, nil
 }
 
-// Export implements frontend.Feed. The export has a line of every kind.
+// Export implements Cluster. The export has a line of every kind.
 func (f *restFake) Export(_ context.Context, _ dems.City, begin func(frontend.Export) (io.Writer, error)) error {
 	f.called("Export")
 	event := dems.EventView{

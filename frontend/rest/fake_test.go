@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -14,7 +15,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
-	"dems/frontend/internal/outbox"
 	"dems/frontend/rest/internal/api"
 	"dems/internal/mail"
 	"dems/internal/mail/message"
@@ -43,9 +43,11 @@ type restFake struct {
 	revocations   []cluster.Revocation
 	answer        func(context.Context, dems.Command) (frontend.Reply, error) // for Do and Read
 
+	observer func(canWrite bool) []cluster.Problem
+
 	mu       sync.Mutex
 	commands []dems.Command // that reached Do or Read
-	calls    []string       // methods that were called, except Cities and FreshCities
+	calls    []string       // methods that were called, except those that a front end also calls on its own
 }
 
 func (f *restFake) called(method string) {
@@ -96,6 +98,34 @@ func (f *restFake) Read(ctx context.Context, command dems.Command) (frontend.Rep
 	return f.operate(ctx, "Read", command)
 }
 
+// DoSome executes only the first command.
+func (f *restFake) DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error) {
+	return doOne(ctx, f, commands[0])
+}
+
+// doOne executes command on c, and returns its result as DoSome does.
+func doOne(ctx context.Context, c executor, command dems.Command) (frontend.Replies, error) {
+	do := c.Read
+	if command.Op.Mutates() {
+		do = c.Do
+	}
+
+	reply, err := do(ctx, command)
+	if err != nil {
+		return frontend.Replies{}, err
+	}
+	return frontend.Replies{Results: []dems.Result{reply.Result}, Sequence: reply.Sequence, Agreeing: reply.Agreeing, Asked: reply.Asked}, nil
+}
+
+func (f *restFake) ReadSchedule(ctx context.Context, command dems.Command, _ dems.EventKey, _ int) (frontend.Reply, error) {
+	return f.operate(ctx, "ReadSchedule", command)
+}
+
+// Peek fails, so every rejection has its plain advice.
+func (f *restFake) Peek(context.Context, dems.Command) (dems.Result, error) {
+	return dems.Result{}, &dems.Error{Code: dems.Unavailable}
+}
+
 func (f *restFake) Browse(_ context.Context, browse dems.Browse) (frontend.Reply, error) {
 	f.called("Browse")
 	if browse.Subject != dems.BrowseEvents {
@@ -131,11 +161,6 @@ func (f *restFake) ReadUnlogged(_ context.Context, command dems.Command) (dems.R
 	return dems.Result{Event: dems.EventView{Key: command.Event, Details: &details}}, nil
 }
 
-// withCatalogue gives the outbox an empty catalogue, because restFake has no method Catalogue.
-type withCatalogue struct{ outbox.Cluster }
-
-func (withCatalogue) Catalogue(context.Context) (dems.Catalogue, error) { return dems.Catalogue{}, nil }
-
 // acceptingTransport is a mail server that accepts every message.
 type acceptingTransport struct{ mail.Transport }
 
@@ -159,7 +184,28 @@ func (f *restFake) Registry(ctx context.Context) (cluster.Registry, error) {
 
 func (f *restFake) Status(context.Context) cluster.Status {
 	f.called("Status")
-	return f.status
+	status := f.status
+	cannotWrite := func(f cluster.FrontEndView) bool { return f.Problems.Has(cluster.CannotWrite) }
+	observed := f.observer(!slices.ContainsFunc(status.FrontEnds, cannotWrite))
+	status.Problems = cluster.NewProblems(append(status.Problems.All(), observed...)...)
+	return status
+}
+
+func (f *restFake) Observe(observer func(canWrite bool) []cluster.Problem) { f.observer = observer }
+
+func (f *restFake) Standing() frontend.Standing {
+	return frontend.Standing{Level: cluster.Floor, InTouch: true}
+}
+
+func (f *restFake) LogIndex() uint64 { return 0 }
+
+// Catalogue returns the built-in types and the default settings.
+func (f *restFake) Catalogue(context.Context) (dems.Catalogue, error) {
+	catalogue := dems.Catalogue{Settings: dems.DefaultSettings()}
+	for _, eventType := range dems.EventTypes {
+		catalogue.Types = append(catalogue.Types, dems.NamedType{Name: eventType.String()})
+	}
+	return catalogue, nil
 }
 
 func (f *restFake) Transfer(ctx context.Context, to cluster.NodeID) error {
@@ -252,6 +298,16 @@ func (f *restFake) Backup(ctx context.Context, begin func(frontend.Backup) (io.W
 		return err
 	}
 	_, err = to.Write([]byte("DEMSBACK"))
+	return err
+}
+
+func (f *restFake) BackupState(_ context.Context, begin func(frontend.Backup) (io.Writer, error)) error {
+	f.called("BackupState")
+	to, err := begin(frontend.Backup{ID: cluster.BackupID{Index: 812}, Node: "n2", Agreeing: 2, Asked: 3})
+	if err != nil {
+		return err
+	}
+	_, err = to.Write([]byte("state"))
 	return err
 }
 
@@ -356,9 +412,7 @@ func newRESTTest(fake *restFake, options ...func(*Config)) *Handler {
 	}
 	h := NewHandler(fake, config)
 	h.signIns.service = fakeAccounts{}
-	h.signIns.cluster = fakeAccounts{}
 	h.mail.outbox.Mailer = mail.New(mail.Config{Transport: acceptingTransport{}})
-	h.mail.outbox.Cluster = withCatalogue{h.mail.outbox.Cluster}
 	return h
 }
 
@@ -511,7 +565,7 @@ func withExamples(calls map[string]call) map[string]call {
 		}
 
 		c := call{method: op.Describe().Method, target: command.Target(), user: request.By}
-		if members := command.AppendMembers(nil, op.Places().Body); len(members) > 0 {
+		if members := command.AppendMembers(nil, op.Locations().Body); len(members) > 0 {
 			c.body = "{" + string(members[1:]) + "}" // without the leading comma
 		}
 		calls[request.Op] = c

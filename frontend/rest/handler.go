@@ -18,7 +18,6 @@ import (
 	"dems"
 	"dems/access"
 	"dems/cluster"
-	"dems/frontend"
 	"dems/frontend/internal/assets"
 	"dems/frontend/internal/outbox"
 	"dems/frontend/rest/internal/accountlimits"
@@ -82,7 +81,7 @@ type Handler struct {
 }
 
 // assemble creates the components and connects them. NewHandler then adds the routes.
-func assemble(c *fullCluster, config Config) *Handler {
+func assemble(c Cluster, config Config) *Handler {
 	running, stop := context.WithCancel(context.Background())
 	protection, _ := newOrigins(config.Origins)      // the caller has checked config with Validate
 	languages, _ := language.Parse(config.Languages) // likewise
@@ -90,7 +89,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	cities, gate := newKnownCities(c), admission.New(c.LogIndex, room.visitors)
 	names := newKnownCatalogue(c, cities)
 	advice := &adviser{cluster: c, catalogue: names}
-	signIns := &signInRoutes{service: config.Guests, cluster: c, cities: cities, schedules: c, languages: languages}
+	signIns := &signInRoutes{service: config.Guests, cities: cities, schedules: c, languages: languages}
 	callers := &authenticator{
 		check: config.Verify, checkUnattended: config.VerifyUnattended,
 		signIns: config.SignIns, emailSignIn: signIns.describe, faults: config.EnableFaults, cities: cities,
@@ -126,7 +125,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	})
 
 	consumers := &feeds{
-		feed: c.Feed, catalogue: names, authenticator: callers, deadline: config.Deadline, running: running,
+		feed: c, catalogue: names, authenticator: callers, deadline: config.Deadline, running: running,
 	}
 	consumers.register(config.Registry, gate)
 
@@ -160,7 +159,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		overview:   &overview{cluster: c, catalogue: names},
 		trouble:    watch,
 		admin:      admin,
-		catalogue:  &catalogueRoutes{catalogue: names, authenticator: callers, admin: admin},
+		catalogue:  &catalogueRoutes{cluster: c, catalogue: names, authenticator: callers, admin: admin},
 		qrCodes:    &qrCodes{authenticator: callers},
 		qrScans:    &qrScans{authenticator: callers},
 		searches:   &ticketSearches{cluster: c, catalogue: names},
@@ -178,8 +177,8 @@ func assemble(c *fullCluster, config Config) *Handler {
 
 // NewHandler returns the handler of the REST interface. The configuration must be valid. The
 // handler is safe for concurrent use.
-func NewHandler(cluster frontend.Cluster, config Config) *Handler {
-	h := assemble(complete(cluster), config.withDefaults())
+func NewHandler(cluster Cluster, config Config) *Handler {
+	h := assemble(cluster, config.withDefaults())
 	h.unmatched = h.trouble.failures.Route("an unknown route")
 	for _, r := range append(h.routeTable(), h.console.routes()...) {
 		if r.drill && !h.config.EnableFaults {

@@ -79,9 +79,10 @@ func (m *monitoring) ready(ctx context.Context, x *exchange) error {
 		}
 		x.output = append(x.output, strings.Join(strings.Fields(line), " ")+"\n"...) // on one line
 	}
-	if failed && !hasSurvivor && !m.cluster.Standing().InTouch {
+	if standing := m.cluster.Standing(); failed && !hasSurvivor && !standing.InTouch && standing.Outdated == nil {
 		// The front end may have an outdated list of nodes. That hint would mislead if a node reports cluster.Survivor,
-		// because the majority is then missing for another reason: too many nodes have lost their data.
+		// because the majority is then missing for another reason: too many nodes have lost their data. The same
+		// goes for nodes that are too old.
 		x.output = append(x.output, "[!]members: No majority confirms them. "+frontend.NodesHint+"\n"...)
 	}
 

@@ -10,7 +10,6 @@ import (
 	"dems"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/imports"
-	"dems/internal/feature"
 )
 
 // importRoutes checks the headers of an upload, and passes the file to package imports.
@@ -135,36 +134,14 @@ func (i *importRoutes) check(ctx context.Context, x *exchange) (dems.UserID, err
 }
 
 // describeCluster returns a function for imports.Config.Describe.
-func describeCluster(c *fullCluster, names *knownCatalogue) func(context.Context) (dems.Catalogue, uint8, error) {
-	return func(ctx context.Context) (dems.Catalogue, uint8, error) {
+func describeCluster(c Cluster, names *knownCatalogue) func(context.Context) (dems.Catalogue, error) {
+	return func(ctx context.Context) (dems.Catalogue, error) {
 		state, err := names.fresh(ctx)
 		if err != nil {
-			return dems.Catalogue{}, 0, err
-		}
-
-		level := uint8(c.Standing().Level)
-		if !state.isFixed { // the level may have been raised since the nodes were last polled
-			if level, err = levelWithCatalogue(ctx, c, level); err != nil {
-				return dems.Catalogue{}, 0, err
-			}
+			return dems.Catalogue{}, err
 		}
 
 		state.Cities, err = c.FreshCities(ctx)
-		return state.Catalogue, level, err
+		return state.Catalogue, err
 	}
-}
-
-// levelWithCatalogue returns the feature level of a cluster that is known to support custom types. polled is the level
-// at the last poll, which may be outdated. If it is too low for seating plans, a request for the plans tests whether
-// they are supported by now. The result is a lower bound.
-func levelWithCatalogue(ctx context.Context, c *fullCluster, polled uint8) (uint8, error) {
-	if feature.Has(polled, feature.Seating) {
-		return polled, nil
-	}
-
-	_, err := c.Browse(ctx, dems.Browse{Subject: dems.BrowsePlans})
-	if dems.CodeOf(err) == dems.UpgradeRequired {
-		return feature.Catalogue.Level(), nil
-	}
-	return feature.Seating.Level(), err
 }

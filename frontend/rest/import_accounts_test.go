@@ -3,9 +3,6 @@ package rest_test
 import (
 	"strings"
 	"testing"
-
-	"dems/frontend"
-	"dems/test/fakecluster"
 )
 
 const (
@@ -14,14 +11,8 @@ const (
 	zoesList     = "Attendee #,Name,Email\n7,cote zoe,zoe@example.org\n"
 )
 
-// atLevel10 reports its feature level, as a real front end does.
-type atLevel10 struct{ *fakecluster.Cluster }
-
-func (atLevel10) Standing() frontend.Standing { return frontend.Standing{Level: 10, InTouch: true} }
-
 func newSiteWithAccount(t *testing.T, id string) site {
-	s := newSiteAtLevel(t, 10)
-	s = s.viaNewFrontEnd(atLevel10{s.cluster})
+	s := newSite(t)
 	s.expect(200, s.requestAfterPreview("", twoShows), twoShows)
 	s.expect(201, "PUT /v1/customers/"+id+"/contact", zoesAccount)
 	return s
@@ -75,11 +66,4 @@ func TestFindAccounts(t *testing.T) {
 	s.expect(200, findAccounts, strings.Repeat("bob@example.org\n", 1000), `{"accounts":[]}`)
 	s.expect(400, findAccounts, strings.Repeat("bob@example.org\n", 1001), "malformed_request")
 	s.expect(400, findAccounts, "Mark Lee\n", "malformed_request", lacks("Mark"))
-}
-
-func TestNoAccountsBelowTheirLevel(t *testing.T) {
-	s := newSiteAtLevel(t, 9)
-	s.expect(409, findAccounts, "zoe@example.org", "upgrade_required")
-	s.expect(200, s.requestAfterPreview("", twoShows), twoShows)
-	s.expect(200, s.requestAfterPreview(toHamlet+"&accounts=use", zoesList), zoesList, `"booked":1`)
 }

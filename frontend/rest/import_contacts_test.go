@@ -15,7 +15,7 @@ const (
 )
 
 func TestImportStoresContactsOnlyOnRequest(t *testing.T) {
-	s := newSiteAtLevel(t, 10)
+	s := newSite(t)
 	s.expect(200, s.requestAfterPreview("contacts=true", twoShows), twoShows, `"created":2`, lacks(`"contacts"`))
 	s.expect(200, s.requestAfterPreview(toHamlet, annsGuestList), annsGuestList, `"booked":1`)
 	s.expect(404, "GET "+annsContact, "")
@@ -32,7 +32,7 @@ func TestImportStoresContactsOnlyOnRequest(t *testing.T) {
 
 func TestConfirmationCoversOnlyThePreviewedContacts(t *testing.T) {
 	const toLear = "set=event%3Dseminar/TOR:lear&contacts=true"
-	s := newSiteAtLevel(t, 10)
+	s := newSite(t)
 	s.expect(200, s.requestAfterPreview("", twoShows), twoShows)
 	s.expect(200, s.requestAfterPreview(toHamlet, annsGuestList), annsGuestList)
 	// TORC:243 already has a booking, and might be somebody else. So the preview has no token ("plan") with which to
@@ -46,12 +46,6 @@ func TestConfirmationCoversOnlyThePreviewedContacts(t *testing.T) {
 	s.expect(200, previewImport+toLear, annsGuestList, lacks(`"plan"`), `"previousName":"Bob","conflict":"differs"`)
 	s.expect(200, s.requestAfterPreview(toLear+"&contact-changes=keep", annsGuestList), annsGuestList, `"booked":1`, `"kept":1`)
 	s.expect(200, "GET "+annsContact, "", `"name":"Bob"`, lacks("email"))
-}
-
-func TestImportOfContactsNeedsTheirLevel(t *testing.T) {
-	s := newSiteAtLevel(t, 9)
-	s.expect(200, s.requestAfterPreview("contacts=true", twoShows), twoShows, `"created":2`)
-	s.expect(409, previewImport+toHamlet+"&contacts=true", annsGuestList, "upgrade_required")
 }
 
 func TestPreviewCountsMessagesWhileMailIsOn(t *testing.T) {
@@ -72,7 +66,7 @@ func (l loggedLines) Write(line []byte) (int, error) {
 }
 
 func TestImportedContactsAreAuditedByID(t *testing.T) {
-	s, lines := newSiteAtLevel(t, 10), make(loggedLines, 100)
+	s, lines := newSite(t), make(loggedLines, 100)
 	s.handler = rest.NewHandler(s.cluster, rest.Config{Logger: slog.New(slog.NewTextHandler(lines, nil))})
 	s.expect(200, s.requestAfterPreview("", twoShows), twoShows)
 	s.expect(200, s.requestAfterPreview(toHamlet+"&contacts=true", annsGuestList), annsGuestList)

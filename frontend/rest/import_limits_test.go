@@ -128,7 +128,7 @@ func testFilesBeyondLimits(t *testing.T, s site) {
 }
 
 func TestDamagedWorkbooks(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	whole := workbook(t, "<row>"+textCell("seminar/TORM040331")+"</row>", nil)
 	s.expect(200, previewImport+"capacity=1", whole, `"format":"xlsx"`, `"sheets":["One"]`, `"created":1`)
 

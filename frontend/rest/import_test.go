@@ -39,7 +39,7 @@ func (s site) requestAfterPreview(query, file string, parts ...string) string {
 
 func TestPreviewAdvisesOptions(t *testing.T) {
 	const gigs = "Date,Artists,Poster\n03/07/2031,The Quiet Ones,a.png\n04/07/2031,Zoë Trio,b.png\nSoon,Lost,c.png\n"
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 
 	s.expect(200, previewImport, gigs, lacks(`"plan"`), `"invalid":3`, `"option":"date-order"`, `"row":4,"column":"Date","value":"Soon"`,
 		`{"letters":"B","heading":"Artists","key":"Artists","meaning":"ignore","samples":["The Quiet Ones","Zoë Trio","Lost"]}`,
@@ -57,7 +57,7 @@ func TestPreviewAdvisesOptions(t *testing.T) {
 func TestGuestListIsPreviewedAsItIsImported(t *testing.T) {
 	const guests = "Member ID,RSVP,Quantity\n17,Yes,2\n18,Maybe,1\n19,Yes,3\n20,Yes,2\n"
 	const event = "set=event%3Dseminar/TOR:gala"
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(201, "PUT /v1/events/seminar/TOR:gala", `{"capacity":3,"date":"2031-03-04","seatsPerCustomer":2}`)
 
 	s.expect(200, previewImport, guests, lacks(`"plan"`), `"name":"set","value":"event=TYPE/ID"`)
@@ -75,7 +75,7 @@ func TestGuestListIsPreviewedAsItIsImported(t *testing.T) {
 // A second import must not create duplicates. If an event's type has changed, the preview asks what to do about the
 // similar event. If guests were imported by name, it recommends that column again, although a new list also gets the address.
 func TestCorrectedFilesSellNothingTwice(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(200, s.requestAfterPreview("type=seminar", twoShows), twoShows, `"created":2`)
 	s.expect(200, previewImport, strings.Replace(twoShows, "seminar", "conference", 1), lacks(`"plan"`), `"option":"similar"`)
 
@@ -85,16 +85,10 @@ func TestCorrectedFilesSellNothingTwice(t *testing.T) {
 	s.expect(200, previewImport+event, guests, `"value":"Name=person"`, lacks(`"value":"Email=person"`))
 }
 
-// atLevel7 is a cluster whose front end knows that it is at feature level 7.
-type atLevel7 struct{ *fakecluster.Cluster }
-
-func (atLevel7) Standing() frontend.Standing { return frontend.Standing{Level: 7, InTouch: true} }
-
 func TestUploadKnowsTicketTypes(t *testing.T) {
 	const events = "type,eventID,capacity,seats per customer,ticket types\nseminar,TORE040331,9,2,\"Adult, Child\"\n"
 	const guests = "customer,event,Ticket Type\nann,seminar/TORE040331,Adult\nann,seminar/TORE040331,Child\n"
-	s := newSiteAtLevel(t, 7)
-	s = s.viaNewFrontEnd(atLevel7{s.cluster})
+	s := newSite(t)
 
 	for _, file := range []string{events, guests} {
 		s.expect(200, s.requestAfterPreview("", file), file, lacks(`"refused":1`))
@@ -105,7 +99,7 @@ func TestUploadKnowsTicketTypes(t *testing.T) {
 }
 
 func TestImportDoesOnlyWhatWasShown(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(201, "PUT /v1/events/seminar/TOR:hamlet", `{"capacity":5,"date":"2031-03-04","title":"Amleth"}`)
 	confirm := s.requestAfterPreview("", twoShows, `"created":1,"updated":1`,
 		`"fields":[{"field":"capacity","before":"5","after":"30"},{"field":"title","before":"Amleth","after":"Hamlet"}]`)
@@ -129,7 +123,7 @@ func TestImportDoesOnlyWhatWasShown(t *testing.T) {
 func TestPlanHasItsEffectOnce(t *testing.T) {
 	const guest = "Customer,Event\nann,seminar/TOR:hamlet\n"
 	const line = `{"op":"bookEvent","customerID":"TORC:bob","eventType":"seminar","eventID":"TOR:hamlet"}`
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(200, s.requestAfterPreview("", twoShows), twoShows)
 
 	for customer, file := range map[string]string{"TORC:ann": guest, "TORC:bob": line} {
@@ -148,7 +142,7 @@ func TestImportHasTheRightsOfSingleRequests(t *testing.T) {
 	const elsewhere = "Event,Type,Seats\nMTLM040331,seminar,9\nTORM040331,seminar,9\n"
 	const lines = `{"op":"removeEvent","eventType":"seminar","eventID":"MTLM040331"}` + "\n" +
 		`{"op":"addType","eventType":"play"}` + "\n" + `{"op":"addEvent","eventType":"play","eventID":"TORM040331","capacity":1}`
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.as("MTLM0001").expect(201, "PUT /v1/events/seminar/MTLM040331", `{"capacity":1,"startTime":"09:00"}`)
 
 	s.expect(200, s.requestAfterPreview("", elsewhere, `"code":"forbidden_city"`), elsewhere, `"created":1`, `"code":"forbidden_city"`)
@@ -165,21 +159,16 @@ func TestImportHasTheRightsOfSingleRequests(t *testing.T) {
 	}
 }
 
-// The custom ID TOR:own needs feature level 3, so only the first event is created.
-func TestImportAtEachLevel(t *testing.T) {
-	const events = "Event,Type,Seats\nTORM040331,seminar,9\nTOR:own,seminar,9\n"
+func TestImportFindsWhatExistsUnderShortIDs(t *testing.T) {
+	const events = "Event,Type,Seats\nTORM040331,seminar,9\n"
 	const guests = "Customer,Event\nTORC0001,seminar/TORM040331\nTORC0002,seminar/TORM040331\n"
 
-	for _, level := range []int{1, 2} {
-		t.Run(fmt.Sprint(level), func(t *testing.T) {
-			s := newSiteAtLevel(t, level)
-			s.expect(200, s.requestAfterPreview("", events), events, `"created":1`, `"code":"upgrade_required"`)
-			s.expect(201, "POST /v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"TORM040331"}`)
+	s := newSite(t)
+	s.expect(200, s.requestAfterPreview("", events), events, `"created":1`)
+	s.expect(201, "POST /v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"TORM040331"}`)
 
-			s.requestAfterPreview("", events, `"created":0`, `"unchanged":1`)
-			s.expect(200, s.requestAfterPreview("", guests, `"booked":1`), guests, `"booked":1`, `"unchanged":1`)
-		})
-	}
+	s.requestAfterPreview("", events, `"created":0`, `"unchanged":1`)
+	s.expect(200, s.requestAfterPreview("", guests, `"booked":1`), guests, `"booked":1`, `"unchanged":1`)
 }
 
 // failingOnce is a cluster that has no majority during one write.
@@ -188,15 +177,15 @@ type failingOnce struct {
 	failingWrite *atomic.Int32 // counts down to the write that fails
 }
 
-func (f failingOnce) Do(ctx context.Context, command dems.Command) (frontend.Reply, error) {
-	if f.failingWrite.Add(-1) == 0 {
-		return frontend.Reply{}, &dems.Error{Code: dems.Unavailable}
+func (f failingOnce) DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error) {
+	if commands[0].Op.Mutates() && f.failingWrite.Add(-1) == 0 {
+		return frontend.Replies{}, &dems.Error{Code: dems.Unavailable}
 	}
-	return f.Cluster.Do(ctx, command)
+	return f.Cluster.DoSome(ctx, commands)
 }
 
 func TestImportThatStops(t *testing.T) {
-	s, failingWrite := newSiteAtLevel(t, 3), new(atomic.Int32)
+	s, failingWrite := newSite(t), new(atomic.Int32)
 	s = s.viaNewFrontEnd(failingOnce{s.cluster, failingWrite})
 	confirm := s.requestAfterPreview("", twoShows)
 
@@ -210,18 +199,13 @@ func TestImportThatStops(t *testing.T) {
 	s.expect(200, s.requestAfterPreview("", twoShows), twoShows, `"created":1`, `"unchanged":1`)
 }
 
-// failingOnceAtLevel7 is failingOnce and atLevel7 in one.
-type failingOnceAtLevel7 struct{ failingOnce }
-
-func (f failingOnceAtLevel7) Standing() frontend.Standing { return atLevel7{f.Cluster}.Standing() }
-
 // To book a ticket type that its event no longer lists (Early), an import makes three writes: it adds the type, books,
 // and restores the list. If the third fails, the next import restores the list.
 func TestUploadFinishesAnImportOfFormerTypes(t *testing.T) {
 	const event, exported = "/v1/events/seminar/TORE040331", "customerID,eventID,eventType,seats,category,orderID,place,ticketType\n"
 	const file = exported + "TORC:ann,TORE040331,seminar,1,,a,,Early\n"
-	s, failingWrite := newSiteAtLevel(t, 7), new(atomic.Int32)
-	s = s.viaNewFrontEnd(failingOnceAtLevel7{failingOnce{s.cluster, failingWrite}})
+	s, failingWrite := newSite(t), new(atomic.Int32)
+	s = s.viaNewFrontEnd(failingOnce{s.cluster, failingWrite})
 	stopBeforeRestoring := func(file string) {
 		confirm := s.requestAfterPreview("", file, "lists those types temporarily", `"booked":1`, lacks("unfinished"))
 		failingWrite.Store(3)
@@ -243,7 +227,7 @@ func TestUploadFinishesAnImportOfFormerTypes(t *testing.T) {
 }
 
 func TestImportEndsWithItsToken(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	confirm, applied := s.requestAfterPreview("", twoShows), s.cluster.Applied()
 
 	manager, _ := dems.ParseUserID(s.user)
@@ -259,7 +243,7 @@ func TestImportEndsWithItsToken(t *testing.T) {
 }
 
 func TestImportRefusals(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 
 	for query, cause := range map[string]string{
 		"surprise=1": "unknown query parameter", "type=a&type=b": "Send it only once", "plan=x": "unknown query parameter",
@@ -294,7 +278,7 @@ func TestReportsAreBounded(t *testing.T) {
 	}
 	file.WriteString("old,seminar,2031-03-04,9,\n")
 
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(201, "PUT /v1/events/seminar/TOR:old", `{"capacity":5,"date":"2031-03-04"}`)
 	s.requestAfterPreview("skip-invalid=true", file.String(), `"created":150,"updated":1`, `"count":150`,
 		`"TOR:new99"`, lacks(`"TOR:new100"`), `"TOR:old"`, lacks(strings.Repeat("x", 201)))
@@ -303,7 +287,7 @@ func TestReportsAreBounded(t *testing.T) {
 // In this test and the next, "plan" is a seating plan, and not the token that confirms an import.
 func TestPreviewOfAHall(t *testing.T) {
 	const preview, hall = "POST /v1/import/plan?", "row,seat,category\nA,1-4,stalls\nA,4,stalls\n"
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 
 	s.expect(200, preview, hall, lacks(`"plan"`), "/A/4 occurs twice, in row 2 and in row 3", `"name":"skip-invalid"`)
 	s.expect(200, preview+"skip-invalid=true", hall, `"categories":[{"name":"stalls","places":4}]`,
@@ -317,7 +301,7 @@ func TestPreviewOfAHall(t *testing.T) {
 
 func TestUploadKnowsWhichPlacesAreTaken(t *testing.T) {
 	const guests = "customer,event,place\nann,seminar/TORE040331,/A/1\nbob,seminar/TORE040331,/A/2-3\ncy,seminar/TORE040331,/B/1\n"
-	s := newSiteAtLevel(t, 4)
+	s := newSite(t)
 	s.expect(201, "PUT /v1/plans/TOR:club", `{"rows":[{"row":"A","places":"1-4"}]}`)
 	s.expect(201, "PUT /v1/events/seminar/TORE040331", `{"plan":"TOR:club","seatsPerCustomer":2}`)
 	s.expect(201, "POST /v1/customers/TORC0001/holds", `{"eventType":"seminar","eventID":"TORE040331"}`)

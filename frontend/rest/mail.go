@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"dems"
-	"dems/cluster"
 	"dems/frontend/internal/outbox"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
@@ -27,12 +26,6 @@ type mailRoutes struct {
 	contacts  *contactRoutes
 	catalogue *knownCatalogue
 	trouble   *troubleWatch
-}
-
-// outboxReader is a cluster that has an outbox; see frontend.Core.Outbox.
-type outboxReader interface {
-	Outbox(ctx context.Context, search cluster.OutboxSearch) (cluster.OutboxView, error)
-	ReadUnlogged(ctx context.Context, command dems.Command) (dems.Result, error)
 }
 
 func (m *mailRoutes) routes() []route {

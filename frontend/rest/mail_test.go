@@ -18,7 +18,7 @@ const (
 
 // newMailSite returns a site whose messages stay in the outbox. TORC:g1 and TORC:g2 have tickets, and g1 has an address.
 func newMailSite(t *testing.T) (site, *testmail.Server) {
-	s, server := newSiteAtLevel(t, 10), testmail.Start(t, testmail.Config{})
+	s, server := newSite(t), testmail.Start(t, testmail.Config{})
 	s.expect(201, "PUT"+gala, `{"capacity":9,"date":"2099-12-31"}`)
 	s.expect(201, "PUT"+zoesContact, zoe)
 	s.create("bookings", "TORC:g1", "seminar/TOR:gala")
@@ -104,12 +104,4 @@ func TestTestMessageReportsTheCauseWithoutTheAddress(t *testing.T) {
 	server.SetRule(func(mail.Stage, string) error { return testmail.Reply(550, "5.4.5") }) // SMTP: over quota
 	s.expect(200, "POST /v1/mail/test", `{"email":"you@example.org"}`, `"delivered":false`, "550", lacks("you@"))
 	s.expect(400, "POST /v1/mail/test", `{"email":"Mark"}`, lacks("Mark")) // an invalid address isn't quoted either
-}
-
-func TestMailNeedsLevel10(t *testing.T) {
-	s := newSiteAtLevel(t, 9)
-	for _, request := range []string{"GET /v1/mail", "GET /v1/mail/unsent", "POST /v1/mail/start", "POST /v1/mail/stop", "GET" + gala + "/audience"} {
-		s.expect(409, request, "", "upgrade_required")
-	}
-	s.expect(409, writeToGala, `{"text":"a"}`, "upgrade_required")
 }

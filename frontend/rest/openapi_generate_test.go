@@ -83,7 +83,7 @@ func headersOf(r *route) (headers []string) {
 	if r.op.Mutates() || r.path == contactWritesPath || r.path == guestMessagesPath || r.path == resendsPath {
 		headers = append(headers, "Idempotency-Key")
 	}
-	for p := range r.op.Places().Header.All() {
+	for p := range r.op.Locations().Header.All() {
 		headers = append(headers, preconditionHeaders[p])
 	}
 	if r.path == "/v1/changes" {

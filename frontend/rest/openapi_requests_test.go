@@ -95,7 +95,7 @@ func TestOpenAPIParametersAreRead(t *testing.T) {
 func TestOpenAPIRequiredFieldsAreNeeded(t *testing.T) {
 	h := newRESTTest(new(restFake))
 	forEachRoute(t, func(name string, r *route, operation object) {
-		if r.op.Places().Body == 0 { // no parameter is sent in the body
+		if r.op.Locations().Body == 0 { // no parameter is sent in the body
 			return
 		}
 
@@ -176,7 +176,7 @@ func TestOpenAPILetsClientsLeaveOutWhatNullClears(t *testing.T) {
 func TestOpenAPILimitsAreTheServers(t *testing.T) {
 	h, tried := newRESTTest(new(restFake)), 0
 	forEachRoute(t, func(name string, r *route, operation object) {
-		if r.op.Places().Body == 0 { // no parameter is sent in the body
+		if r.op.Locations().Body == 0 { // no parameter is sent in the body
 			return
 		}
 

@@ -104,12 +104,6 @@ func (o *operations) reply(ctx context.Context, x *exchange, command *dems.Comma
 		x.problem(o.adviser.AdviceFor(ctx, command, &refusal), &refusal)
 		return nil
 	}
-	if api.IsClientBeforeLevel3(x.request) {
-		// These clients can't parse custom IDs or types, so Shorten removes the list items that have them.
-		if err := api.Shorten(command, result); err != nil {
-			return err
-		}
-	}
 	if api.Created(command.Op, result) {
 		x.header.Set("Location", locationOf(command, result))
 		x.status = http.StatusCreated
@@ -141,7 +135,7 @@ func (o *operations) reply(ctx context.Context, x *exchange, command *dems.Comma
 	return x.encode(body)
 }
 
-// showEvent turns the result of getEvent into the response. It removes fields that older clients can't handle.
+// showEvent turns the result of getEvent into the response.
 func (o *operations) showEvent(x *exchange, result *dems.Result) error {
 	polled := o.polled.Load()
 	if polled == nil || polled.view != result.Event {
@@ -152,15 +146,7 @@ func (o *operations) showEvent(x *exchange, result *dems.Result) error {
 		polled = &polledEvent{view: result.Event, body: body}
 		o.polled.Store(polled)
 	}
-
-	body := polled.body
-	if api.IsLevel3Client(x.request) {
-		body = api.WithoutInside(body) // removes the field "inside"
-	}
-	if result.Event.CapacityFollows && api.IsClientBeforeLevel6(x.request) {
-		body = api.BlankCapacityFollows(body)
-	}
-	x.showShared(body)
+	x.showShared(polled.body)
 	return nil
 }
 

@@ -17,7 +17,7 @@ const (
 // newBoxOffice returns a site with the event at the path show. It has five seats, of which at most four can be sold in
 // the stalls, and two in the box.
 func newBoxOffice(t *testing.T) site {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(201, "PUT "+show, `{"capacity":5,"seatsPerCustomer":4,"categories":{"Stalls":4,"box":2}}`,
 		`"categories":{"box":2,"stalls":4}`, `"stalls":{"booked":0,"held":0,"available":4}`)
 	return s
@@ -108,7 +108,6 @@ func TestRefusalNamesTheItem(t *testing.T) {
 // TestAdviceFitsPartiesAndOrders shows that an error never advises a request that would also be rejected.
 func TestAdviceFitsPartiesAndOrders(t *testing.T) {
 	s := newBoxOffice(t)
-	s = s.viaNewFrontEnd(&watchedCluster{Cluster: s.cluster, level: 3})
 	const ann, bob = "/v1/customers/TORC:ann", "/v1/customers/TORC:bob"
 	const threeInBox = `{"eventType":"seminar","eventID":"TORM100531","seats":3,"category":"box"}`
 
@@ -164,7 +163,7 @@ func TestFieldsForOrdersHaveTheirJSONTypes(t *testing.T) {
 }
 
 func TestOrderFindsNewTypesAndCities(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
+	s := newSite(t)
 	s.expect(201, "PUT /v1/cities/VAN", `{"name":"Vancouver"}`)
 	s.as("VANM0001").expectBatch("201 201 201",
 		`{"op":"addType","eventType":"play"}`,
@@ -226,42 +225,4 @@ func TestCheckIn(t *testing.T) {
 
 	door.expect(200, "DELETE "+location, "", `"outcome":"undone"`)
 	door.expect(404, "DELETE "+location, "", "not_checked_in")
-}
-
-func TestOrdersBelowTheirLevel(t *testing.T) {
-	s := newSiteAtLevel(t, 2)
-	s.expect(201, "PUT "+show, `{"capacity":2}`)
-	for request, body := range map[string]string{
-		"PUT /v1/customers/TORC0001/orders/a":  `{"items":[` + showItem + `]}`,
-		"GET /v1/customers/TORC0001/orders/a":  "",
-		"POST /v1/customers/TORC0001/bookings": showItem,
-		"PUT " + show:                          `{"paid":true}`,
-		"GET " + show + "/bookings?state=held": "",
-		"POST " + show + "/check-ins":          `{"code":"A"}`,
-		"DELETE /v1/tickets/1":                 "",
-	} {
-		s.expect(409, request, body, "upgrade_required")
-	}
-}
-
-// A client before level 3 ignores the fields seats and orderID, so it would reconstruct a wrong state.
-func TestReleasedClientIsNotMisledBySeveralSeats(t *testing.T) {
-	for name, change := range map[string]func(s site){
-		"a party": func(s site) { s.expect(201, "POST /v1/customers/TORC0002/bookings", showItem) },
-		"an order": func(s site) {
-			s.buy("/v1/customers/TORC0002/orders/a", `{"eventType":"seminar","eventID":"TORM100531","category":"box"}`)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newBoxOffice(t)
-			s.expect(201, "POST /v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"TORM100531","category":"box"}`)
-			s.asOldClient().expect(200, "GET /v1/changes", "", "TORC0001")
-			s.asOldClient().expect(200, "GET /v1/export", "", "TORC0001")
-
-			change(s)
-			s.asOldClient().expect(409, "GET /v1/changes", "", tooOld)
-			s.asOldClient().expect(409, "GET /v1/export", "", tooOld)
-			s.asOldClient().expect(200, "GET "+show+"/bookings", "", "TORC0002")
-		})
-	}
 }

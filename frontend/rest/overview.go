@@ -9,7 +9,6 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/frontend/rest/internal/api"
-	"dems/internal/feature"
 )
 
 // overview serves the read-only routes about the cluster: the registry, status, incidents, city logs and revocations.
@@ -43,14 +42,15 @@ func (o *overview) registry(ctx context.Context, x *exchange) error {
 		cities[i] = shownCity{NamedCity: city, Zone: state.Zone(city.City)}
 	}
 
-	var level cluster.Level // omitted below level 3, to keep those responses unchanged
-	if !state.isFixed {
-		level = max(o.cluster.Standing().Level, cluster.Level(feature.Catalogue.Level()))
+	standing := o.cluster.Standing()
+	level := standing.Level
+	if standing.Outdated == nil {
+		level = max(level, cluster.Floor) // a cluster that is bootstrapping serves nothing until it gets there
 	}
 	return x.encode(struct {
 		Cities []shownCity `json:"cities"` // shadows Registry.Cities
 		cluster.Registry
-		Level cluster.Level `json:"level,omitzero"`
+		Level cluster.Level `json:"level"`
 	}{cities, registry, level})
 }
 

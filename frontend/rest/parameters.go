@@ -20,15 +20,15 @@ func operationRoute(op dems.Op) route {
 	// the city log.
 	r := route{method: described.Method, path: described.Path, may: people, op: op, large: described.Large}
 
-	places := op.Places()
-	for p := range places.Query.All() {
+	locations := op.Locations()
+	for p := range locations.Query.All() {
 		r.parameters = append(r.parameters, p.String())
 	}
 	if op == dems.GetBookingSchedule {
 		r.parameters = scheduleParameters
 	}
-	if places.Body != 0 {
-		body := bodyType(places.Body)
+	if locations.Body != 0 {
+		body := bodyType(locations.Body)
 		r.body = func() any { return reflect.New(body).Interface() }
 		r.mayLackBody = op == dems.AddType || op == dems.ReplaceTicket
 	}
@@ -83,19 +83,19 @@ func (x *exchange) operation() dems.Request {
 		request.Key, request.KeyGiven = x.key()
 	}
 
-	places := op.Places()
-	for p := range places.Path.All() {
+	locations := op.Locations()
+	for p := range locations.Path.All() {
 		*request.Field(p) = x.variables[p.String()]
 	}
-	for p := range places.Query.All() {
+	for p := range locations.Query.All() {
 		*request.Field(p) = x.parameter(p.String())
 	}
-	for p := range places.Header.All() {
+	for p := range locations.Header.All() {
 		*request.Field(p) = x.precondition(preconditionHeaders[p])
 	}
 	request.IfMatch, _ = api.ReadIfMatch(request.IfMatch)
 
-	readFields(&request, x.body, places.Body)
+	readFields(&request, x.body, locations.Body)
 	return request
 }
 
@@ -162,7 +162,7 @@ func (r *route) acceptsCondition(header string) bool {
 	if r.path == contactPath {
 		return header == "If-Match" || header == "If-None-Match"
 	}
-	for p := range r.op.Places().Header.All() {
+	for p := range r.op.Locations().Header.All() {
 		if preconditionHeaders[p] == header {
 			return true
 		}

@@ -17,8 +17,8 @@ func TestEveryOperationArrivesAsDescribed(t *testing.T) {
 	for _, op := range dems.Ops() {
 		want := draw.Example(t, op)
 		c := call{method: op.Describe().Method, target: want.Target(), user: want.By.String()}
-		if op.Places().Body != 0 {
-			c.body = "{" + string(want.AppendMembers(nil, op.Places().Body)[1:]) + "}" // without the leading comma
+		if op.Locations().Body != 0 {
+			c.body = "{" + string(want.AppendMembers(nil, op.Locations().Body)[1:]) + "}" // without the leading comma
 		}
 
 		got := commandOf(t, c)

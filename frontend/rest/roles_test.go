@@ -7,7 +7,6 @@ import (
 
 	"dems"
 	"dems/access"
-	"dems/cluster"
 	"dems/frontend/rest"
 )
 
@@ -50,7 +49,7 @@ func TestRolesOfOperations(t *testing.T) {
 		dems.GetTicket: forTicket, dems.CancelTicket: forTicket, dems.ReplaceTicket: forTicket, dems.ReseatTicket: forTicket,
 	}
 
-	s := newSiteAtLevel(t, int(cluster.MaxLevel)).withTokens()
+	s := newSite(t).withTokens()
 	for _, op := range dems.Ops() {
 		row := rows[op]
 		if op.ForCustomer() {

@@ -25,7 +25,7 @@ func (o *operations) readerFor(x *exchange, command dems.Command) (api.Read[fron
 	}
 
 	// limit and after have the same syntax as for browsing events, so reuse that parser.
-	page, err := dems.Cities{}.ParseBrowse(dems.Request{Limit: x.parameter("limit"), After: x.parameter("after")})
+	page, err := new(dems.Catalogue).ParseBrowse(dems.Request{Limit: x.parameter("limit"), After: x.parameter("after")})
 	if err != nil {
 		return nil, err
 	}

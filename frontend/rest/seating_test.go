@@ -1,7 +1,6 @@
 package rest_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 )
@@ -11,8 +10,8 @@ const (
 	mainRows = `"rows":[{"section":"Süd","row":"A","category":"stalls","places":"1-4 | 5,6"}]` // | is an aisle
 )
 
-// newHall returns a site at level 4, whose event at the path show has the six numbered seats Süd/A/1 to Süd/A/6.
-func newHall(t *testing.T) site { return withHall(newSiteAtLevel(t, 4)) }
+// newHall returns a site whose event at the path show has the six numbered seats Süd/A/1 to Süd/A/6.
+func newHall(t *testing.T) site { return withHall(newSite(t)) }
 
 func withHall(s site) site {
 	s.expect(201, "PUT "+mainPlan, "{"+mainRows+"}", `"plan":{"planID":"TOR:main","places":6}`)
@@ -21,7 +20,7 @@ func withHall(s site) site {
 }
 
 func TestPlansAreReadBackAtOnce(t *testing.T) {
-	s := newSiteAtLevel(t, 4)
+	s := newSite(t)
 	other := s.viaNewFrontEnd(s.cluster).as("")
 	other.expect(200, "GET /v1/plans", "", `{"plans":[]}`)
 	other.expect(404, "GET "+mainPlan, "", "plan_not_found")
@@ -40,7 +39,7 @@ func TestPlansAreReadBackAtOnce(t *testing.T) {
 }
 
 func TestPlanListsEachPlace(t *testing.T) {
-	s := newSiteAtLevel(t, 4)
+	s := newSite(t)
 	s.expect(201, "PUT "+mainPlan, `{"rows":[{"row":"A","category":"box","places":"2-1 | W"}]}`)
 
 	s.expect(200, "GET "+mainPlan+"?expand=True", "", `"places":[{"place":"/A/2","category":"box"},`+
@@ -110,35 +109,8 @@ func TestOnlyPlansAndBlockedPlacesMayBeLarge(t *testing.T) {
 	s.as("TORS:web").expectBatch("403 413", "{"+ofPlan+`"rows":[]}`, padded(ofPlan+mainRows, 65<<10))
 }
 
-func TestOlderClientsGetWholeExportsOfPlansOrNone(t *testing.T) {
-	s := newHall(t)
-	level3Client := s.viaNewFrontEnd(&watchedCluster{Cluster: s.cluster, level: 4}).with("User-Agent", "dems-client/0.3.0")
-	level3Client.expect(200, "GET /v1/export", "", mainRows)
-	// Version 0.3.0 must not get the event's count "inside", but a category with that name has to stay.
-	s.expect(200, "PUT "+show, `{"categories":{"a":1,"inside":7}}`)
-	level3Client.expect(200, "GET "+show, "", `"inside":7`, lacks(`"inside":0`))
-	s.asOldClient().expect(409, "GET /v1/export", "", tooOld)
-	s.asOldClient().expect(409, "GET /v1/changes", "", tooOld)
-
-	rows := make([]string, 3000) // makes a line of the export longer than the 64 KiB that version 0.3.0 accepts
-	for i := range rows {
-		rows[i] = fmt.Sprintf(`{"row":"%d","places":"1"}`, i)
-	}
-	s.expect(201, "PUT /v1/plans/TOR:long", `{"rows":[`+strings.Join(rows, ",")+"]}")
-	level3Client.expect(409, "GET /v1/export", "", tooOld, "0.4.0")
-	level3Client.expect(200, "GET /v1/export?city=MTL", "")
-}
-
-func TestPlansBelowTheirLevel(t *testing.T) {
-	s := newSiteAtLevel(t, 3)
-	for _, target := range []string{"/v1/plans", mainPlan, show + "/places", "/v1/tickets/1"} {
-		s.expect(409, "GET "+target, "", "upgrade_required")
-	}
-	s.expect(409, "PUT "+mainPlan, "{"+mainRows+"}", "upgrade_required")
-}
-
 func TestBadRows(t *testing.T) {
-	s := newSiteAtLevel(t, 4)
+	s := newSite(t)
 	for rows, want := range map[string]string{
 		`null`:                           "is null, but it must be a JSON array",
 		`[]`:                             "rows must be a list",

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strconv"
@@ -20,6 +21,7 @@ const (
 // catalogueRoutes serves the list of event types, and the settings. Adding a type is an operation, so its route isn't
 // here.
 type catalogueRoutes struct {
+	cluster       standingSource
 	catalogue     *knownCatalogue
 	authenticator *authenticator
 	admin         *administration
@@ -36,11 +38,7 @@ func (c *catalogueRoutes) routes() []route {
 
 // types serves the types with their labels.
 func (c *catalogueRoutes) types(ctx context.Context, x *exchange) error {
-	if err := c.authenticator.checkUser(x); err != nil {
-		return err
-	}
-
-	state, err := c.catalogue.fresh(ctx)
+	state, err := c.read(ctx, x)
 	if err != nil {
 		return err
 	}
@@ -55,12 +53,19 @@ func (c *catalogueRoutes) types(ctx context.Context, x *exchange) error {
 
 // settings serves the settings.
 func (c *catalogueRoutes) settings(ctx context.Context, x *exchange) error {
+	state, err := c.read(ctx, x)
+	return x.answer(state.Settings, err)
+}
+
+// read returns the current catalogue for the request x. The nodes also provide it below the floor, where it is
+// incomplete.
+func (c *catalogueRoutes) read(ctx context.Context, x *exchange) (catalogueState, error) {
 	if err := c.authenticator.checkUser(x); err != nil {
-		return err
+		return catalogueState{}, err
 	}
 
 	state, err := c.catalogue.fresh(ctx)
-	return x.answer(state.Settings, err)
+	return state, cmp.Or(err, c.cluster.Standing().Outdated)
 }
 
 // putSettings changes the settings that appear in the body, and responds with all settings.

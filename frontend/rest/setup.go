@@ -9,7 +9,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"dems/frontend"
 	"dems/frontend/rest/internal/api"
 )
 
@@ -39,7 +38,7 @@ type setupTag struct {
 	isRenewing atomic.Bool
 }
 
-func newSetupTags(source frontend.Cluster, catalogue *knownCatalogue) *setupTags {
+func newSetupTags(source Cluster, catalogue *knownCatalogue) *setupTags {
 	return &setupTags{reads: newSharedRead(func(ctx context.Context) (*setupTag, error) {
 		asked := time.Now()
 		registry, err := source.Registry(ctx)
@@ -51,7 +50,7 @@ func newSetupTags(source frontend.Cluster, catalogue *knownCatalogue) *setupTags
 			return nil, err
 		}
 
-		setup := []any{registry.Cities, state.Types, state.Zones, state.Settings, catalogue.cluster.Standing().Level}
+		setup := []any{registry.Cities, state.Types, state.Zones, state.Settings, source.Standing().Level}
 		content, err := json.Marshal(setup, json.Deterministic(true))
 		return &setupTag{value: []string{api.ContentTag(content, nil)}, asked: asked, took: time.Since(asked)}, err
 	})}

@@ -12,7 +12,7 @@ import (
 
 // Only streams end with an error when the server shuts down. Other requests are finished.
 func TestRequestsAreFinishedAtShutdown(t *testing.T) {
-	s := newDeskAtLevel(t, 8)
+	s := newDesk(t)
 	s.handler = rest.NewHandler(s.cluster, rest.Config{Deadline: time.Hour}) // imports may continue for half of it
 	if err := rest.NewServer(s.handler, rest.Config{}).Shutdown(t.Context()); err != nil {
 		t.Fatal(err)
@@ -28,7 +28,7 @@ func TestRequestsAreFinishedAtShutdown(t *testing.T) {
 		t.Fatalf("the stream ends with %s", response.Body)
 	}
 
-	s.expect(200, "GET /v1/changes", "", "TOR:pan")        // the event that newDeskAtLevel has added
+	s.expect(200, "GET /v1/changes", "", "TOR:pan")        // the event that newDesk has added
 	s.expect(200, "GET /v1/changes?after=now&wait=30", "") // a long poll ends without an error
 	s.expect(200, s.requestAfterPreview("over-limit=true", classList, `"booked":1`), classList, `"booked":1`)
 }

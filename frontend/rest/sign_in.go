@@ -13,7 +13,6 @@ import (
 	"dems/cluster"
 	"dems/frontend/rest/internal/api"
 	"dems/internal/contact"
-	"dems/internal/feature"
 	"dems/internal/language"
 	"dems/internal/signin"
 	"dems/internal/wait"
@@ -31,7 +30,7 @@ const (
 		"try again later, or contact the organiser."
 )
 
-// guestService is the part of signin.Service that the routes use. Config exposes it, so its methods must not change.
+// guestService is the part of signin.Service that the routes use.
 type guestService interface {
 	SendsMail() bool
 	PrivacyURL() string
@@ -47,7 +46,6 @@ type guestService interface {
 // signInRoutes serves signing in by email.
 type signInRoutes struct {
 	service   guestService // Config.Guests; may be nil
-	cluster   standingSource
 	cities    *knownCities
 	schedules peeker
 	languages language.List
@@ -110,20 +108,10 @@ type emailSignIn struct {
 }
 
 func (s *signInRoutes) describe() emailSignIn {
-	if s.checkAvailable() != nil {
+	if s.service == nil {
 		return emailSignIn{}
 	}
 	return emailSignIn{EmailSignIn: s.service.SendsMail(), PrivacyURL: s.service.PrivacyURL()}
-}
-
-func (s *signInRoutes) checkAvailable() error {
-	switch standing := s.cluster.Standing(); {
-	case standing.InTouch && !feature.Has(standing.Level, feature.Contacts):
-		return &dems.Error{Code: dems.UpgradeRequired}
-	case s.service == nil:
-		return signin.ErrOff
-	}
-	return nil
 }
 
 // contactChanged makes a change to the contact of customer apply to the next request with the customer's token.
@@ -136,8 +124,8 @@ func (s *signInRoutes) contactChanged(customer dems.UserID) {
 // request has a code and a link sent to an address.
 func (s *signInRoutes) request(ctx context.Context, x *exchange) error {
 	due := time.Now().Add(signInDuration)
-	if err := s.checkAvailable(); err != nil {
-		return err
+	if s.service == nil {
+		return signin.ErrOff
 	}
 	visit, err := x.body.(*signInBody).parse()
 	if err != nil {
@@ -164,8 +152,8 @@ func (s *signInRoutes) request(ctx context.Context, x *exchange) error {
 
 // issue exchanges a code or a link for a token.
 func (s *signInRoutes) issue(ctx context.Context, x *exchange) error {
-	if err := s.checkAvailable(); err != nil {
-		return err
+	if s.service == nil {
+		return signin.ErrOff
 	}
 	body := x.body.(*accountTokenBody)
 	proof, err := s.prove(ctx, x, body)

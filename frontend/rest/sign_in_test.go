@@ -11,17 +11,12 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/frontend"
 	"dems/internal/contact"
 	"dems/internal/signin"
 )
 
 // fakeAccounts accepts every code and link, and creates an account each time. A link is the key of its event.
 type fakeAccounts struct{}
-
-func (fakeAccounts) Standing() frontend.Standing {
-	return frontend.Standing{Level: cluster.MaxLevel, InTouch: true}
-}
 
 func (fakeAccounts) SendsMail() bool      { return false }
 func (fakeAccounts) PrivacyURL() string   { return "" }
@@ -89,11 +84,9 @@ func TestSignInTakesAFixedTime(t *testing.T) {
 	})
 }
 
-func TestSignInNeedsLevel10AndMail(t *testing.T) {
-	atLevel1, withoutMail := NewHandler(new(restFake), Config{Guests: fakeAccounts{}}), newRESTTest(new(restFake))
-	withoutMail.signIns.service = nil
+func TestSignInNeedsMail(t *testing.T) {
+	withoutMail := NewHandler(new(restFake), Config{})
 	for _, name := range []string{"requestSignIn", "createAccountToken"} {
-		expectStatus(t, atLevel1, validCalls[name], 409)
 		expectStatus(t, withoutMail, validCalls[name], 404)
 	}
 }

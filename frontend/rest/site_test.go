@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"dems/frontend"
 	"dems/frontend/rest"
 	"dems/test/fakecluster"
 )
@@ -22,23 +21,18 @@ type site struct {
 	headers []string
 }
 
-// newSiteAtLevel returns the site of a new cluster at a level, for a manager in Toronto.
-func newSiteAtLevel(t *testing.T, level int) site {
+// newSite returns the site of a new cluster, for a manager in Toronto.
+func newSite(t *testing.T) site {
 	t.Parallel()
 	cluster, err := fakecluster.NewCluster()
 	if err != nil {
 		t.Fatal(err)
 	}
-
-	s := site{t: t, cluster: cluster, user: "TORM0001"}.viaNewFrontEnd(cluster)
-	if level > 1 {
-		s.expect(200, fmt.Sprint("POST /v1/cluster/upgrade?to=", level), "")
-	}
-	return s
+	return site{t: t, cluster: cluster, user: "TORM0001"}.viaNewFrontEnd(cluster)
 }
 
 // viaNewFrontEnd returns the site as seen through a new front end, which uses cluster and has nothing cached.
-func (s site) viaNewFrontEnd(cluster frontend.Cluster) site {
+func (s site) viaNewFrontEnd(cluster rest.Cluster) site {
 	s.handler = rest.NewHandler(cluster, rest.Config{})
 	return s
 }

@@ -46,7 +46,6 @@ func newTaggedEvent(t *testing.T) *taggedEvent {
 
 	e := &taggedEvent{t: t, cluster: &racingCluster{Cluster: fake}}
 	e.frontEnd = rest.NewHandler(e.cluster, rest.Config{})
-	e.frontEnd.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("POST", "http://127.0.0.1/v1/cluster/upgrade", nil))
 
 	e.expect(`201 "1"`, "PUT")
 	e.expect(`200 "2"`, "PUT")
@@ -132,52 +131,42 @@ func TestBatchLineTakesARewrittenTag(t *testing.T) {
 	}
 }
 
-// TestFalseConditionStopsEveryOperation runs against the real state machine at each level, with both single requests
-// and batch lines.
+// TestFalseConditionStopsEveryOperation runs against the real state machine, with both single requests and batch
+// lines.
 func TestFalseConditionStopsEveryOperation(t *testing.T) {
-	for level := 1; level <= 4; level++ {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			s := newSiteAtLevel(t, level)
-			s.expect(201, "PUT "+show, `{"capacity":9}`)
+	s := newSite(t)
+	s.expect(201, "PUT "+show, `{"capacity":9}`)
+	s.buy(annOrder, `{"eventType":"seminar","eventID":"TORM100531"}`)
 
-			// Events have revisions from level 2 on, and orders from level 4 on. A false condition then gets 412, and
-			// before that 409 (upgrade_required).
-			eventStatus, orderStatus := map[int]int{1: 409, 2: 412, 3: 412, 4: 412}[level], 409
-			if level == 4 {
-				orderStatus = 412
-				s.buy(annOrder, `{"eventType":"seminar","eventID":"TORM100531"}`)
-			}
-			for header, value := range map[string]string{"If-Match": `"99"`, "If-None-Match": "*"} {
-				s.with(header, value).expect(eventStatus, "PUT "+show, `{"capacity":1}`)
-				s.with(header, value).expect(eventStatus, "DELETE "+show, "")
-				s.with(header, value).expect(orderStatus, "PUT "+annOrder, `{"items":[`+showItem+`]}`)
-				s.with(header, value).expect(orderStatus, "DELETE "+annOrder, "")
-			}
-
-			for _, op := range dems.Ops() {
-				for _, condition := range []string{`"ifMatch":99`, `"ifNoneMatch":"*"`, `"ifUnmodifiedSince":"1994"`} {
-					line, want := fmt.Sprintf(`{"op":%q,%s`, op, condition), 400
-					// Only operations with header parameters take conditions, and none takes ifUnmodifiedSince.
-					isSupported := op.Places().Header != 0 && !strings.Contains(condition, "Since")
-					switch {
-					case isSupported && op.ForCustomer():
-						line, want = line+`,"customerID":"TORC:ann","orderID":"A|1"`, orderStatus
-						line += map[dems.Op]string{dems.PutOrder: `,"items":[` + showItem + `]`}[op]
-					case isSupported:
-						line, want = line+`,"eventType":"seminar","eventID":"TORM100531"`, eventStatus
-						line += map[dems.Op]string{dems.AddEvent: `,"capacity":1`}[op]
-					default:
-						example := draw.Example(t, op)
-						line += string(example.AppendMembers(nil, op.Parameters()&^dems.PreconditionParameters))
-					}
-
-					answer := s.expectBatch(fmt.Sprint(want), line+"}")
-					if want == 400 && !strings.Contains(answer, "does not accept") {
-						t.Errorf("%s: %s", line, answer)
-					}
-				}
-			}
-			s.expect(200, "GET /v1/events/seminar", "", `"capacity":9`) // nothing has changed the event
-		})
+	for header, value := range map[string]string{"If-Match": `"99"`, "If-None-Match": "*"} {
+		s.with(header, value).expect(412, "PUT "+show, `{"capacity":1}`)
+		s.with(header, value).expect(412, "DELETE "+show, "")
+		s.with(header, value).expect(412, "PUT "+annOrder, `{"items":[`+showItem+`]}`)
+		s.with(header, value).expect(412, "DELETE "+annOrder, "")
 	}
+
+	for _, op := range dems.Ops() {
+		for _, condition := range []string{`"ifMatch":99`, `"ifNoneMatch":"*"`, `"ifUnmodifiedSince":"1994"`} {
+			line, want := fmt.Sprintf(`{"op":%q,%s`, op, condition), 400
+			// Only operations with header parameters take conditions, and none takes ifUnmodifiedSince.
+			isSupported := op.Locations().Header != 0 && !strings.Contains(condition, "Since")
+			switch {
+			case isSupported && op.ForCustomer():
+				line, want = line+`,"customerID":"TORC:ann","orderID":"A|1"`, 412
+				line += map[dems.Op]string{dems.PutOrder: `,"items":[` + showItem + `]`}[op]
+			case isSupported:
+				line, want = line+`,"eventType":"seminar","eventID":"TORM100531"`, 412
+				line += map[dems.Op]string{dems.AddEvent: `,"capacity":1`}[op]
+			default:
+				example := draw.Example(t, op)
+				line += string(example.AppendMembers(nil, op.Parameters()&^dems.PreconditionParameters))
+			}
+
+			answer := s.expectBatch(fmt.Sprint(want), line+"}")
+			if want == 400 && !strings.Contains(answer, "does not accept") {
+				t.Errorf("%s: %s", line, answer)
+			}
+		}
+	}
+	s.expect(200, "GET /v1/events/seminar", "", `"capacity":9`) // nothing has changed the event
 }

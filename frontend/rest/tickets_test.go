@@ -95,16 +95,9 @@ func itemsWithSeats(labels ...string) string {
 	return `"items":[` + event + `,"category":"stalls","split":true,"places":["Süd/A/` + strings.Join(labels, `","Süd/A/`) + `"]}]`
 }
 
-// Reseating a ticket and taking over another order's seats need feature level 5.
-func TestLevel4RefusesLevel5(t *testing.T) {
-	s := newHall(t)
-	s.expect(409, "PUT /v1/tickets/1/place", `{"place":"Süd/A/3"}`, "upgrade_required")
-	s.expect(409, "PUT "+annOrder, "{"+itemsWithSeats("1")+`,"fromOrder":{"customerID":"TORC:b","orderID":"c"}}`, "upgrade_required")
-}
-
 // Ann's order A|1 has the tickets 1 and 2, and Bob has ticket 3. An item is "split" while its seats aren't adjacent.
 func TestReseating(t *testing.T) {
-	s := withHall(newSiteAtLevel(t, 5))
+	s := withHall(newSite(t))
 	s.expect(201, "PUT "+annOrder, "{"+itemsWithSeats("1", "2")+"}", lacks("split"), lacks("formerPlaces"))
 	s.expect(200, "PUT "+annOrder, "{"+itemsWithSeats("1", "3")+"}", `"split":true,"formerPlaces":["Süd/A/1","Süd/A/2"]`)
 	s.expect(201, "PUT /v1/customers/TORC:bob/orders/b", "{"+itemsWithSeats("5")+"}")
@@ -128,7 +121,7 @@ func TestReseating(t *testing.T) {
 // A cart is a held order. With fromOrder, Ann's order takes over seats from the cart of the customer "guest".
 func TestCartChangesItsOwner(t *testing.T) {
 	fieldsWithCart := itemsWithSeats("1") + `,"fromOrder":{"customerID":"torc:guest","orderID":"cart"}}`
-	s := withHall(newSiteAtLevel(t, 5))
+	s := withHall(newSite(t))
 	s.expect(201, "PUT /v1/customers/TORC:guest/orders/cart", `{"holdSeconds":60,`+itemsWithSeats("1", "2")+"}")
 	for _, wrong := range []string{
 		`{}`, `"cart"`, `[]`, `{"orderID":"cart"}`, `{"customerID":"TORM0001","orderID":"cart"}`,
@@ -149,7 +142,7 @@ func TestCartChangesItsOwner(t *testing.T) {
 }
 
 func TestAdviceAboutWaitingCanBeFollowed(t *testing.T) {
-	s := withHall(newSiteAtLevel(t, 5))
+	s := withHall(newSite(t))
 	event, _, _ := strings.Cut(showItem[1:], `,"seats"`) // the fields eventType and eventID
 	line := func(op, customer, seats string) string {
 		return fmt.Sprintf(`{"op":%q,"customerID":%q,%s,"category":"stalls","seats":%s}`, op, customer, event, seats)

@@ -1,8 +1,6 @@
 package rest
 
 import (
-	"context"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -10,7 +8,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/frontend"
 )
 
 func TestTrim(t *testing.T) {
@@ -19,7 +16,7 @@ func TestTrim(t *testing.T) {
 		got = append(got, change)
 		// The values are arbitrary. Dems-Sequence must be Trimmed.Index, not the outer one.
 		return cluster.Changed{Index: 4, Trimmed: cluster.Trimmed{
-			Index: 900, Segments: 2, Records: 70, After: dems.Position{Index: 812, Place: 17},
+			Index: 900, Segments: 2, Records: 70, After: dems.Position{Index: 812, Offset: 17},
 			Oldest: time.Date(2020, 1, 30, 0, 0, 0, 0, time.UTC),
 		}}, nil
 	}})
@@ -49,15 +46,8 @@ func TestTrim(t *testing.T) {
 	}
 }
 
-// savingFake is a front end that gives backups without history, too.
-type savingFake struct{ *restFake }
-
-func (savingFake) BackupState(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error {
-	return fakeBackup(nil, "state").Backup(ctx, begin)
-}
-
 func TestSnapshotWithoutHistory(t *testing.T) {
-	h := NewHandler(savingFake{fakeBackup(nil, "everything")}, Config{})
+	h := NewHandler(fakeBackup(nil, "everything"), Config{})
 	for value, want := range map[string]string{
 		"true": "everything", "False": "state", "0": "state", "": "must be true or false", "some": "must be true or false",
 	} {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/feature"
 )
 
 // zonesAge is how often the time zones are read from the nodes, at most, while callers without a token are browsing.
@@ -22,7 +21,7 @@ type publicZones struct {
 
 // refresh reads the zones again if they are old. Only one request waits for that, and the others use the cached zones.
 func (z *publicZones) refresh(ctx context.Context, x *exchange) {
-	if !x.wantsZones() || !feature.Has(z.catalogue.cluster.Standing().Level, feature.Catalogue) {
+	if !x.wantsZones() {
 		return
 	}
 	last := z.readAt.Load()

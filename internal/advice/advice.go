@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/ending"
 )
 
 // maxChoices is how many choices a sentence names. All categories of an event fit.
@@ -56,7 +55,7 @@ func (r *Refusal) NeedsEvent() bool {
 
 // With returns the advice for the event as it is at the time now. The event may have changed since the rejection. If it
 // no longer explains it, the advice is the plain one.
-func (r *Refusal) With(event *dems.EventView, ends ending.Rule, now time.Time) string {
+func (r *Refusal) With(event *dems.EventView, now time.Time) string {
 	if !r.NeedsEvent() {
 		return r.Plain
 	}
@@ -64,21 +63,21 @@ func (r *Refusal) With(event *dems.EventView, ends ending.Rule, now time.Time) s
 	details := event.Body().Details
 	switch r.Code {
 	case dems.SalesClosed:
-		return r.onSales(event.Key.ID, &details, ends, now)
+		return r.onSales(event, &details, now)
 	case dems.TooManySeats:
 		return r.onLimit(event, max(details.SeatsPerCustomer, 1))
 	}
 	return r.onCategories(details.Categories)
 }
 
-func (r *Refusal) onSales(id dems.EventID, details *dems.Details, ends ending.Rule, now time.Time) string {
+func (r *Refusal) onSales(event *dems.EventView, details *dems.Details, now time.Time) string {
 	switch {
 	case !details.Closes.IsZero() && !now.Before(details.Closes):
 		return "The event is no longer on sale: sales closed at " + details.Text(dems.ParamCloses) + "."
 	case now.Before(details.Opens):
 		return "The event is not on sale yet: sales open at " + details.Text(dems.ParamOpens) + "."
-	case ends.IsOver(id, details, now):
-		return "The event is no longer on sale because it is over. Its last day was " + ends.LastDay(id, details).String() + "."
+	case event.IsOver(now):
+		return "The event is no longer on sale because it is over. Its last day was " + event.LastDay().String() + "."
 	}
 	// The setting closeAtEnd may have closed the sales when the event ended in local time. Checking that would need the
 	// city's time zone, which is not known here, so give only the general advice.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/ending"
 )
 
 // The nodes go by a confirmed time, so they can refuse a request at the very moment when sales open.
@@ -22,13 +21,13 @@ func TestEventThatIsStillToComeGetsThePlainAdvice(t *testing.T) {
 
 	refusal := Refusal{Code: dems.SalesClosed, Op: dems.BookEvent, Plain: "plain"}
 	for now, isPlain := range map[time.Time]bool{opens.Add(-time.Second): false, opens: true, opens.AddDate(0, 0, 2): false} {
-		if got := refusal.With(&event, ending.Rule{}, now); (got == refusal.Plain) != isPlain {
+		if got := refusal.With(&event, now); (got == refusal.Plain) != isPlain {
 			t.Errorf("at %s the advice is %q; want the plain one: %t", now, got, isPlain)
 		}
 	}
 }
 
-func TestAdviceNamesTheLastDayOfTheLevel(t *testing.T) {
+func TestAdviceNamesTheLastDay(t *testing.T) {
 	id, _ := dems.ParseEventID("TORE100531")
 	event := dems.EventView{
 		Key:     dems.KeyOf("seminar", id),
@@ -36,9 +35,7 @@ func TestAdviceNamesTheLastDayOfTheLevel(t *testing.T) {
 	}
 
 	refusal, now := Refusal{Code: dems.SalesClosed, Op: dems.BookEvent}, time.Date(2031, 6, 1, 0, 0, 0, 0, time.UTC)
-	for level, want := range map[uint8]string{8: "2031-05-10", 9: "2031-05-11"} {
-		if got := refusal.With(&event, ending.RuleAt(level), now); !strings.Contains(got, want) {
-			t.Errorf("at level %d the advice is %q; want one with %s", level, got, want)
-		}
+	if got, want := refusal.With(&event, now), "2031-05-11"; !strings.Contains(got, want) {
+		t.Errorf("the advice is %q; want one with %s", got, want)
 	}
 }

@@ -14,8 +14,6 @@ import (
 	ics "github.com/arran4/golang-ical"
 
 	"dems"
-	"dems/internal/ending"
-	"dems/internal/feature"
 )
 
 // localTime is the iCalendar layout for a local time at the venue.
@@ -27,7 +25,6 @@ type Entry struct {
 	dems.Caption
 	Zone     string // the time zone of the event's city, such as America/Toronto
 	Revision uint64 // the event's revision at which it had this Caption
-	Level    uint8  // the feature level of its cluster
 
 	// Description is for guests, who are not shown IDs. Default: an English text with the event's and the customer's IDs.
 	Description string
@@ -95,23 +92,14 @@ func newEvent(entry *Entry, customer dems.UserID, now time.Time) *ics.VEvent {
 	return event
 }
 
-// span returns when the event begins and ends. If the entry is to have no end, both are the same.
+// span returns when the event begins and ends.
 func (e *Entry) span() (span, error) {
-	firstDay := cmp.Or(e.Event.ID.Date, e.Date)
-	start, err := moment(firstDay, e.StartTime)
+	start, err := moment(cmp.Or(e.Event.ID.Date, e.Date), e.StartTime)
 	if err != nil {
 		return span{}, err
 	}
 
-	// The end follows the rule of feature.OneEnd at every feature level. The exception is that below that level, a
-	// one-day event with a start time but no different end time gets no end.
-	hasOpenEnd := e.StartTime != 0 && cmp.Or(e.EndTime, e.StartTime) == e.StartTime && cmp.Or(e.EndDate, firstDay) == firstDay
-	if hasOpenEnd && !feature.Has(e.Level, feature.OneEnd) {
-		return span{start, start}, nil
-	}
-
-	details := e.Details()
-	return span{start, ending.RuleAt(feature.OneEnd.Level()).LocalEnd(e.Event.ID, &details)}, nil
+	return span{start, dems.LocalEndOf(e.Event.ID, new(e.Details()))}, nil
 }
 
 // moment returns the time clock on day, or the start of day if clock is zero.
@@ -132,7 +120,5 @@ func setTimes(event *ics.VEvent, entry *Entry, when span) {
 	}
 
 	event.SetProperty(ics.ComponentPropertyDtStart, when.first.Format(localTime), zone...)
-	if when.last.After(when.first) {
-		event.SetProperty(ics.ComponentPropertyDtEnd, when.last.Format(localTime), zone...)
-	}
+	event.SetProperty(ics.ComponentPropertyDtEnd, when.last.Format(localTime), zone...)
 }

@@ -155,8 +155,11 @@ func TestTimesAreThoseAtTheVenue(t *testing.T) {
 	for _, test := range []struct{ start, end, endDate, want string }{
 		{"", "", "", allDay},
 		{"", "21:00", "", allDay},
-		{"00:00", "", "", "DTSTART:20311231T000000"},
-		{"19:00", "19:00", "", "DTSTART:20311231T190000"},
+		{"00:00", "", "", "DTSTART:20311231T000000\r\nDTEND:20320101T000000"},
+		{"19:00", "", "", "DTSTART:20311231T190000\r\nDTEND:20320101T000000"},
+		{"19:00", "19:00", "", "DTSTART:20311231T190000\r\nDTEND:20320101T190000"},
+		{"22:00", "01:30", "2031-12-31", "DTSTART:20311231T220000\r\nDTEND:20320101T013000"},
+		{"18:00", "16:00", "2032-01-02", "DTSTART:20311231T180000\r\nDTEND:20320102T160000"},
 		{"22:00", "01:30", "", "DTSTART:20311231T220000\r\nDTEND:20320101T013000"},
 		{"22:00", "01:30", "2032-01-01", "DTSTART:20311231T220000\r\nDTEND:20320101T013000"},
 		{"19:00", "19:00", "2032-01-02", "DTSTART:20311231T190000\r\nDTEND:20320102T190000"},
@@ -164,23 +167,6 @@ func TestTimesAreThoseAtTheVenue(t *testing.T) {
 		{"", "", "2032-01-02", "DTSTART;VALUE=DATE:20311231\r\nDTEND;VALUE=DATE:20320103"},
 	} {
 		got := written(t, Entry{Caption: dems.Caption{
-			StartTime: clock(test.start), EndTime: clock(test.end), EndDate: day(test.endDate),
-		}})
-		if !strings.Contains(got, test.want+"\r\nEND:VEVENT") {
-			t.Errorf("from %q to %q: got\n%s\nwant %s", test.start, test.end, got, test.want)
-		}
-	}
-}
-
-func TestEntriesEndWithTheirEventsFromLevel9(t *testing.T) {
-	for _, test := range []struct{ start, end, endDate, want string }{
-		{"", "21:00", "", "DTEND;VALUE=DATE:20320101"},
-		{"19:00", "", "", "DTEND:20320101T000000"},
-		{"19:00", "19:00", "", "DTEND:20320101T190000"},
-		{"22:00", "01:30", "2031-12-31", "DTEND:20320101T013000"},
-		{"18:00", "16:00", "2032-01-02", "DTEND:20320102T160000"},
-	} {
-		got := written(t, Entry{Level: 9, Caption: dems.Caption{
 			StartTime: clock(test.start), EndTime: clock(test.end), EndDate: day(test.endDate),
 		}})
 		if !strings.Contains(got, test.want+"\r\nEND:VEVENT") {

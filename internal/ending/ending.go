@@ -1,5 +1,5 @@
-// Package ending decides when an event ends, at each feature level. Closing sales, being over, archiving, listings by
-// date and calendar files all depend on it. The console has the same rule in common/dates.js.
+// Package ending decides when an event ends, at each feature level. Replaying old entries and raising the level need it.
+// Other code uses dems.LocalEndOf and dems.LastDayOf, which have the current rule.
 //
 // The state machine uses the package, so it reads no clock and no time zone database. It starts no goroutine.
 package ending
@@ -21,51 +21,55 @@ type Rule struct{ hasOneEnd bool }
 // RuleAt returns the rule of a feature level.
 func RuleAt[L ~uint8](level L) Rule { return Rule{feature.Has(level, feature.OneEnd)} }
 
-// endOf returns the end of an event as a day, and the minutes from the beginning of that day. It is the only definition
-// of the end from feature.OneEnd on.
-func endOf(id dems.EventID, details *dems.Details) (day dems.Date, minutes int) {
-	if details == nil {
-		return id.Date, minutesPerDay
-	}
-
-	first := cmp.Or(id.Date, details.Date)
-	day = cmp.Or(details.EndDate, first)
-	if details.StartTime == 0 || details.EndTime == 0 {
-		return day, minutesPerDay
-	}
-
-	hour, minute := details.EndTime.Clock()
-	minutes = hour*60 + minute
-	if day == first && details.EndTime <= details.StartTime { // otherwise the event would not end after it starts
-		minutes += minutesPerDay
-	}
-	return day, minutes
-}
-
-// LocalEnd returns what the clocks in an event's city show when the event ends, as a time in UTC.
+// LocalEnd is like dems.LocalEndOf, but follows the rule.
 func (r Rule) LocalEnd(id dems.EventID, details *dems.Details) time.Time {
-	if !r.hasOneEnd {
+	if r.hasOneEnd {
 		return dems.LocalEndOf(id, details)
 	}
-	return localTime(endOf(id, details))
+
+	last, minutes := id.Date, minutesPerDay
+	if details != nil {
+		last = cmp.Or(details.EndDate, id.Date, details.Date)
+	}
+
+	if details != nil && details.StartTime != 0 && details.EndTime != 0 {
+		minutes = int(details.EndTime - dems.NewTimeOfDay(0, 0))
+		if details.EndTime <= details.StartTime { // even if the event began on an earlier day
+			minutes += minutesPerDay
+		}
+	}
+	return localTime(last, minutes)
 }
 
-// LastDay returns the last day on which an event takes place, which can be the first day of 2100. It returns the zero
-// Date if the event has no date.
+// LastDay is like dems.LastDayOf, but follows the rule. Without feature.OneEnd, the last day is the endDate if there is
+// one. Otherwise, only an event with a custom ID can last into the next day.
 func (r Rule) LastDay(id dems.EventID, details *dems.Details) dems.Date {
-	if !r.hasOneEnd {
+	if r.hasOneEnd {
 		return dems.LastDayOf(id, details)
 	}
 
-	// The event's last minute decides, so an event that ends at 00:00 has no part of the day that then begins.
-	day, minutes := endOf(id, details)
-	lastMinute := minutes - 1
-	if isSameDay := lastMinute >= 0 && lastMinute < minutesPerDay; isSameDay || day == (dems.Date{}) {
-		return day
+	first := dems.StartOf(id, details).Date
+	if details == nil {
+		return first
 	}
 
-	year, month, dayOfMonth := localTime(day, lastMinute).Date()
-	return dems.Date{Year: uint8(year - 2000), Month: uint8(month), Day: uint8(dayOfMonth)}
+	afterMidnight := details.EndTime > dems.NewTimeOfDay(0, 0) && details.EndTime < details.StartTime
+	switch {
+	case details.EndDate != dems.Date{}:
+		return details.EndDate
+	case id.IsOwn() && afterMidnight:
+		return dayAfter(first)
+	}
+	return first
+}
+
+// dayAfter returns the day after date, which must be valid. It returns the last possible date, 2099-12-31, unchanged.
+func dayAfter(date dems.Date) dems.Date {
+	year, month, day := localTime(date, minutesPerDay).Date()
+	if year > 2099 {
+		return date
+	}
+	return dems.Date{Year: uint8(year - 2000), Month: uint8(month), Day: uint8(day)}
 }
 
 // OverAt returns the moment from which an event is over. That is 12:00 UTC on the day after its last day, when that day

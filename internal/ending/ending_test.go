@@ -52,11 +52,31 @@ func TestOneEnd(t *testing.T) {
 			if rule.IsOver(id, details, lastRunning) || !rule.IsOver(id, details, lastRunning.AddDate(0, 0, 1)) {
 				t.Errorf("%s, %s: it is over from %s, and ends at %s", name, id, rule.OverAt(id, details), end)
 			}
+		}
+	}
+}
 
-			old := RuleAt(uint8(8))
-			if old.LocalEnd(id, details) != dems.LocalEndOf(id, details) || old.LastDay(id, details) != dems.LastDayOf(id, details) {
-				t.Errorf("%s, %s: level 8 differs from the exported functions", name, id)
-			}
+// Entries of levels 1 to 8 are replayed with this rule, so its results must never change.
+func TestRuleBelowOneEnd(t *testing.T) {
+	for _, test := range []struct{ id, date, endDate, start, end, wantEnd, wantLastDay string }{
+		{"TOR:a", "2031-12-31", "", "22:00", "02:00", "2032-01-01 02:00", "2032-01-01"},
+		{"TOR:a", "2031-12-31", "", "22:00", "00:00", "2032-01-01 00:00", "2031-12-31"},
+		{"TOR:a", "2031-12-31", "", "10:00", "10:00", "2032-01-01 10:00", "2031-12-31"},
+		{"TOR:a", "2031-12-31", "", "", "02:00", "2032-01-01 00:00", "2031-12-31"},
+		{"TOR:a", "2031-12-31", "2031-12-31", "22:00", "02:00", "2032-01-01 02:00", "2031-12-31"},
+		{"TOR:a", "2031-12-30", "2031-12-31", "22:00", "02:00", "2032-01-01 02:00", "2031-12-31"},
+		{"TOR:a", "2031-12-30", "2031-12-31", "22:00", "00:00", "2032-01-01 00:00", "2031-12-31"},
+		{"TOR:a", "2099-12-31", "", "22:00", "02:00", "2100-01-01 02:00", "2099-12-31"},
+		{"TORE311231", "", "", "22:00", "02:00", "2032-01-01 02:00", "2031-12-31"},
+		{"TORE311231", "", "2032-01-05", "", "", "2032-01-06 00:00", "2032-01-05"},
+	} {
+		id, _ := dems.ParseEventID(test.id)
+		details := &dems.Details{Date: day(test.date), EndDate: day(test.endDate), StartTime: clock(test.start), EndTime: clock(test.end)}
+
+		rule := RuleAt(uint8(8))
+		end, lastDay := rule.LocalEnd(id, details).Format("2006-01-02 15:04"), rule.LastDay(id, details)
+		if end != test.wantEnd || lastDay != day(test.wantLastDay) {
+			t.Errorf("%+v: the end is %s and the last day %s", test, end, lastDay)
 		}
 	}
 }

@@ -5,6 +5,10 @@
 // The package imports nothing, so the domain can use it. It starts no goroutine.
 package feature
 
+// Floor is the lowest level at which a cluster serves clients: the level of the previous release. A cluster with older
+// data raises itself to Floor first, so only code that reads stored data may ask for a feature at or below it.
+const Floor = 10
+
 // Feature is something that a cluster has from some level on.
 type Feature uint8
 

@@ -72,7 +72,7 @@ type Report struct {
 	Committed Lineage
 }
 
-// Peer is a node that compares histories. A node of an older version returns BadRequest.
+// Peer is a node that compares histories.
 type Peer interface {
 	// Lineage returns what the node knows to be committed.
 	Lineage(ctx context.Context) (Report, error)

@@ -113,15 +113,11 @@ func (s *scheduler) join(priority Priority) *turn {
 func (s *scheduler) firstLocked() *turn {
 	var pausedRetry *turn
 	for _, waiting := range s.line {
-		switch {
-		case waiting.priority == SignInRetry && s.signIns >= maxDeliveries-1:
-			// With the last connection, too, a stranger's slow addresses would hold them all.
-		case waiting.priority == Retry && s.pauses[Retry] > 0:
-			// Its long pause must not hold up the first attempts.
-			pausedRetry = cmp.Or(pausedRetry, waiting)
-		default:
+		if waiting.priority != Retry || s.pauses[Retry] == 0 {
 			return waiting
 		}
+		// Its long pause must not hold up the first attempts.
+		pausedRetry = cmp.Or(pausedRetry, waiting)
 	}
 	return pausedRetry
 }

@@ -39,7 +39,7 @@ const (
 
 // sender sends the messages in the background. Guests with an account have their own queue, so that a flood of other
 // addresses doesn't delay them. Delivery tests bypass both queues, so that their duration doesn't reveal who has
-// an account. Retries have their own queues, so that they delay no first attempt.
+// an account. Retries have their own queues, so that no first attempt waits behind all of them.
 type sender struct {
 	config         Config
 	limits         *limits
@@ -109,14 +109,17 @@ func (s *sender) run(ctx context.Context) {
 	var senders sync.WaitGroup
 	for range sendersPerQueue {
 		senders.Go(func() { s.drain(ctx, s.known, mail.SignIn) })
-		senders.Go(func() { s.drain(ctx, s.unknown, mail.SignIn) })
 		senders.Go(func() { s.drain(ctx, s.deliveryTests, mail.SignIn) })
 	}
 	for range throttledSenders {
 		senders.Go(func() { s.drain(ctx, s.throttled, mail.SignIn) })
 	}
-	// A stranger can fill this queue, so it gets only one connection.
-	senders.Go(func() { s.drain(ctx, s.deferred, mail.SignInRetry) })
+	// A stranger can fill both of these queues with slow addresses. They share their senders, so that together they leave
+	// one of the Mailer's connections free.
+	for range sendersPerQueue - 1 {
+		senders.Go(func() { s.drain(ctx, s.unknown, mail.SignIn) })
+	}
+	senders.Go(func() { s.drainUnknownAndDeferred(ctx) })
 	senders.Wait()
 }
 
@@ -131,6 +134,26 @@ func (s *sender) drain(ctx context.Context, queue <-chan *request, priority mail
 			case r.isExpected <- isExpected:
 			default: // r is no delivery test, or this was a retry
 			}
+		}
+	}
+}
+
+// drainUnknownAndDeferred sends the retries of deferred messages whenever no first attempt is waiting.
+func (s *sender) drainUnknownAndDeferred(ctx context.Context) {
+	for ctx.Err() == nil {
+		select {
+		case r := <-s.unknown:
+			s.send(ctx, r, mail.SignIn)
+			continue
+		default:
+		}
+
+		select {
+		case <-ctx.Done():
+		case r := <-s.unknown:
+			s.send(ctx, r, mail.SignIn)
+		case r := <-s.deferred:
+			s.send(ctx, r, mail.SignInRetry)
 		}
 	}
 }

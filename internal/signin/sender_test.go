@@ -15,7 +15,10 @@ import (
 	"dems/internal/wait"
 )
 
-var greylisted = mail.Result{Outcome: mail.Refused, Stage: mail.StageRecipient, Code: 451, Enhanced: "4.7.1"}
+var (
+	greylisted = mail.Result{Outcome: mail.Refused, Stage: mail.StageRecipient, Code: 451, Enhanced: "4.7.1"}
+	noDomain   = mail.Result{Outcome: mail.Refused, Stage: mail.StageRecipient, Code: 450, Enhanced: "4.1.2"}
+)
 
 func TestGreylistedClassGetsItsCodes(t *testing.T) {
 	run(t, func(s *site, _ frontEnd) {
@@ -83,8 +86,36 @@ func TestGreylistedClassGetsItsCodesDuringAPacedMailing(t *testing.T) {
 	})
 }
 
+func TestSlowAddressesDuringARetryLeaveAConnection(t *testing.T) {
+	run(t, func(s *site, _ frontEnd) {
+		const refusalTakes = 10 * time.Second
+		var attempts atomic.Int64
+		f := s.startSendingTo(func(to string) mail.Result {
+			if to == "" {
+				return delivered
+			}
+			attempts.Add(1)
+			wait.For(s.t.Context(), refusalTakes)
+			return noDomain
+		})
+
+		s.expectResponse(f, "first@nowhere.example", dems.OK)
+		time.Sleep(refusalTakes + 2*firstRetry)
+		if got := attempts.Load(); got != 2 {
+			t.Fatalf("got %d attempts, want the first one and a running retry", got)
+		}
+		s.expectResponse(f, "second@nowhere.example", dems.OK)
+		s.expectResponse(f, "third@nowhere.example", dems.OK)
+
+		began := time.Now()
+		f.config.Mailer.SendFunc(s.t.Context(), mail.Normal, func() *message.Message { return new(message.Message) })
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("a ticket has waited %v for a connection", waited)
+		}
+	})
+}
+
 func TestStrangersRetriesLeaveRoomForOtherMail(t *testing.T) {
-	noDomain := mail.Result{Outcome: mail.Refused, Stage: mail.StageRecipient, Code: 450, Enhanced: "4.1.2"}
 	for name, test := range map[string]struct {
 		priority     mail.Priority
 		perMinute    float64

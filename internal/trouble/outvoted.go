@@ -59,7 +59,7 @@ func confine(rows []row, node cluster.NodeView, isStateBroken bool) []row {
 }
 
 // AdviseOnOutvoted replaces what outvoted nodes say about the cluster's data with the advice to replace them. Such a
-// node would have the operator trim the history or, if it runs version 0.7.0, stop the cluster.
+// node would have the operator trim the history.
 func AdviseOnOutvoted(nodes []cluster.NodeView) {
 	for i, node := range nodes {
 		if !isOutvoted(node) {

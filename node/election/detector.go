@@ -243,8 +243,6 @@ func asksLeader(ctx context.Context, leader Peer, target cluster.Suspicion) prob
 			return noAnswer
 		case cluster.KindOf(err) == cluster.NotReady: // the node is starting or stopping, so it does not lead
 			return hasMovedOn
-		case cluster.KindOf(err) == cluster.BadRequest: // an older version, which does not know this request but is alive
-			return stillLeads
 		}
 		if !wait.For(ctx, reconnectPause) { // the connection broke
 			return noAnswer

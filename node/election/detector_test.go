@@ -54,7 +54,6 @@ func (a *scriptedLeader) Suspect(context.Context, cluster.Suspicion) (cluster.Op
 }
 
 // asksLeader retries after a broken connection. NotReady comes from a node that is starting, and so doesn't lead.
-// BadRequest comes from an older version, which doesn't know the request but is alive.
 func TestAsksLeader(t *testing.T) {
 	broken := &cluster.ReplicaError{Kind: cluster.UnknownOutcome, Err: errors.New("connection broke")}
 	for name, c := range map[string]struct {
@@ -62,10 +61,9 @@ func TestAsksLeader(t *testing.T) {
 		want   probeAnswer
 		asked  int
 	}{
-		"it leads":               {want: stillLeads, asked: 1},
-		"the connection broke":   {errors: []error{broken, &cluster.ReplicaError{Kind: cluster.NotApplied, Err: nil}}, want: stillLeads, asked: 3},
-		"it starts again":        {errors: []error{broken, &cluster.ReplicaError{Kind: cluster.NotReady, Err: errors.New("the node is starting")}}, want: hasMovedOn, asked: 2},
-		"it is an older version": {errors: []error{&cluster.ReplicaError{Kind: cluster.BadRequest, Err: nil}}, want: stillLeads, asked: 1},
+		"it leads":             {want: stillLeads, asked: 1},
+		"the connection broke": {errors: []error{broken, &cluster.ReplicaError{Kind: cluster.NotApplied, Err: nil}}, want: stillLeads, asked: 3},
+		"it starts again":      {errors: []error{broken, &cluster.ReplicaError{Kind: cluster.NotReady, Err: errors.New("the node is starting")}}, want: hasMovedOn, asked: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

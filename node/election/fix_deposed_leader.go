@@ -15,7 +15,7 @@ import (
 //  3. The goroutine wakes up, reads the new data, and sends it in a request of term 2.
 //  4. The follower, which is still in term 2, stores data of a term that it does not know.
 //
-// The sender prevents step 3. The receiver also prevents step 4, because nodes of version 0.1.0 send such requests.
+// The sender prevents step 3. The receiver also prevents step 4, so that its log does not depend on every sender.
 //
 // Library: Raft.replicateTo, Raft.sendLatestSnapshot; Raft.appendEntries and Raft.installSnapshot on the receiver.
 // Test: TestDeposedLeaderSendsNothing, TestFollowerRefusesDataOfALaterTerm.

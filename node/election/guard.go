@@ -12,6 +12,8 @@ type Guard interface {
 	// passed to the state machine.
 	CheckEntries(request *raft.AppendEntriesRequest, applied uint64) error
 	CheckSnapshot(request *raft.InstallSnapshotRequest, applied uint64) error
+	// CheckCandidate checks a candidate, which may be this node, by the term and index of its last entry.
+	CheckCandidate(term, index uint64) error
 }
 
 // guarding wraps a Guard that may be nil, in which case it allows everything.
@@ -24,21 +26,16 @@ func (g guarding) apart() error {
 	return g.Apart()
 }
 
-// candidateGuard is a Guard that also checks a candidate, which may be this node, by the term and index of the
-// candidate's last entry. It is separate because Guard is a released interface, which must not gain methods.
-type candidateGuard interface {
-	CheckCandidate(term, index uint64) error
-}
-
 // checkCandidate returns an error if a candidate whose log ends at term and index must neither ask for votes nor
 // receive this node's.
 func (g guarding) checkCandidate(term, index uint64) error {
-	if guard, ok := g.Guard.(candidateGuard); ok {
-		if err := guard.CheckCandidate(term, index); err != nil {
-			return err
-		}
+	if g.Guard == nil {
+		return nil
 	}
-	return g.apart()
+	if err := g.CheckCandidate(term, index); err != nil {
+		return err
+	}
+	return g.Apart()
 }
 
 // check returns an error if r must not receive message. Requests of an earlier term are not checked: a deposed leader

@@ -23,7 +23,7 @@ const (
 )
 
 // followerPaces tracks how long the followers take to store this leader's entries. The leader measures its own
-// requests, so this works with followers of every version. It is safe for concurrent use.
+// requests. It is safe for concurrent use.
 type followerPaces struct {
 	mu   sync.Mutex
 	term uint64                         // the latest term in which a request has succeeded

@@ -321,6 +321,8 @@ func (a *actor) CheckEntries(request *raft.AppendEntriesRequest, _ uint64) error
 
 func (a *actor) CheckSnapshot(*raft.InstallSnapshotRequest, uint64) error { return a.checkListening() }
 
+func (a *actor) CheckCandidate(uint64, uint64) error { return nil }
+
 func (a *actor) checkListening() error {
 	a.stage.mu.Lock()
 	defer a.stage.mu.Unlock()

@@ -8,7 +8,6 @@ import (
 
 	"dems/cluster"
 	"dems/internal/peer/ask"
-	remote "dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -23,7 +22,7 @@ import (
 
 // failedAudit is what the leader remembers about a voter for as long as its audits fail.
 type failedAudit struct {
-	first    remote.Audit
+	first    cluster.Audit
 	learned  time.Time // when the leader learned of first
 	passedBy uint64    // the index by which a majority has passed since; 0 before step 2
 }
@@ -31,7 +30,7 @@ type failedAudit struct {
 // auditRound has the last audits of the voters that responded in their current incarnation.
 type auditRound struct {
 	voters      quorum.Voters
-	audits      map[cluster.Incarnation]remote.Audit
+	audits      map[cluster.Incarnation]cluster.Audit
 	asked, done time.Time // before the first request, and after the last response
 }
 
@@ -105,8 +104,8 @@ func (m *Manager) replaceBroken(ctx context.Context) {
 }
 
 func (m *Manager) askForAudits(ctx context.Context, voters quorum.Voters) *auditRound {
-	round := &auditRound{voters: voters, audits: map[cluster.Incarnation]remote.Audit{}, asked: time.Now()}
-	auditOf := func(ctx context.Context, who cluster.Incarnation) remote.Audit {
+	round := &auditRound{voters: voters, audits: map[cluster.Incarnation]cluster.Audit{}, asked: time.Now()}
+	auditOf := func(ctx context.Context, who cluster.Incarnation) cluster.Audit {
 		audit, _ := m.lastAudit(ctx, who.Node) // after an error it has no incarnation, so the loop below drops it
 		return audit
 	}
@@ -119,24 +118,16 @@ func (m *Manager) askForAudits(ctx context.Context, voters quorum.Voters) *audit
 	return round
 }
 
-// lastAudit returns the last audit of the node id. It is zero if that node's version doesn't report audits.
-func (m *Manager) lastAudit(ctx context.Context, id cluster.NodeID) (remote.Audit, error) {
-	auditor, reports := m.peer(id).(remote.Auditor)
-	if !reports {
-		return remote.Audit{}, nil
+// lastAudit returns the last audit of the node id. It is zero if id is not a peer.
+func (m *Manager) lastAudit(ctx context.Context, id cluster.NodeID) (cluster.Audit, error) {
+	auditor := m.peer(id)
+	if auditor == nil {
+		return cluster.Audit{}, nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	audit, err := auditor.LastAudit(ctx)
-	switch {
-	case err == nil:
-		return audit, nil
-	case cluster.KindOf(err) == cluster.BadRequest:
-		return remote.Audit{}, nil
-	default:
-		return remote.Audit{}, err
-	}
+	return auditor.LastAudit(ctx)
 }
 
 // mayBeBroken reports whether the node id has failed its last audit, or doesn't say. Its conviction must not lapse then,

@@ -6,23 +6,22 @@ import (
 	"time"
 
 	"dems/cluster"
-	remote "dems/internal/peer/replica"
 )
 
 // A node whose audit fails is convicted once a majority has passed the same audit later, at that index or a higher one,
 // and the node still fails at their index. The arguments of fails and passes are log indexes.
 func TestOnlyANodeThatIsBrokenAloneIsConvicted(t *testing.T) {
-	fails := func(index uint64) *remote.Audit { return &remote.Audit{Revision: 1, Index: index, HasFailed: true} }
-	passes := func(index uint64) *remote.Audit { return &remote.Audit{Revision: 1, Index: index} }
+	fails := func(index uint64) *cluster.Audit { return &cluster.Audit{Revision: 1, Index: index, HasFailed: true} }
+	passes := func(index uint64) *cluster.Audit { return &cluster.Audit{Revision: 1, Index: index} }
 	var (
-		silent        *remote.Audit
-		passedEarlier = &remote.Audit{Revision: 1, Index: 7, Age: time.Minute} // before n1 failed
-		passesAnother = &remote.Audit{Revision: 2, Index: 7}                   // a version with other checks
-		restarted     = &remote.Audit{}                                        // no audit yet
+		silent        *cluster.Audit
+		passedEarlier = &cluster.Audit{Revision: 1, Index: 7, Age: time.Minute} // before n1 failed
+		passesAnother = &cluster.Audit{Revision: 2, Index: 7}                   // a version with other checks
+		restarted     = &cluster.Audit{}                                        // no audit yet
 	)
 
 	// In each case, n1 has first failed at index 7. A round has the audits of n1, n2 and so on.
-	type rounds [][]*remote.Audit
+	type rounds [][]*cluster.Audit
 	for name, test := range map[string]struct {
 		rounds   rounds
 		convicts bool // n1, in the last round
@@ -32,7 +31,7 @@ func TestOnlyANodeThatIsBrokenAloneIsConvicted(t *testing.T) {
 		"three of five pass":         {rounds: rounds{{fails(7), passes(7), passes(7), passes(7), silent}}, convicts: true},
 		"a liar is far ahead":        {rounds: rounds{{fails(7), passes(7), passes(7), passes(7), passes(1 << 60)}}, convicts: true},
 		"two of five pass":           {rounds: rounds{{fails(7), passes(7), passes(7), silent, silent}}},
-		"one is down or older":       {rounds: rounds{{fails(7), passes(7), silent}}},
+		"one is down":                {rounds: rounds{{fails(7), passes(7), silent}}},
 		"one has not audited yet":    {rounds: rounds{{fails(7), passes(7), restarted}}},
 		"one has other checks":       {rounds: rounds{{fails(7), passes(7), passesAnother}}},
 		"one is behind":              {rounds: rounds{{fails(7), passes(7), passes(6)}}},
@@ -61,8 +60,8 @@ func TestOnlyANodeThatIsBrokenAloneIsConvicted(t *testing.T) {
 	}
 }
 
-func auditRoundOf(audits []*remote.Audit, now time.Time) *auditRound {
-	round := &auditRound{audits: map[cluster.Incarnation]remote.Audit{}, asked: now, done: now}
+func auditRoundOf(audits []*cluster.Audit, now time.Time) *auditRound {
+	round := &auditRound{audits: map[cluster.Incarnation]cluster.Audit{}, asked: now, done: now}
 	for i, audit := range audits {
 		who := cluster.Incarnation{Node: cluster.NodeID(fmt.Sprint("n", i+1)), Number: 1}
 		round.voters = append(round.voters, who)

@@ -196,8 +196,8 @@ func (m *Manager) deletedAmong(ctx context.Context, ids []cluster.NodeID) (delet
 		err    error
 	}
 	healthOf := func(ctx context.Context, id cluster.NodeID) (got answer) {
-		if reporter, reports := m.peer(id).(cluster.HealthReporter); reports {
-			got.health, got.err = reporter.Health(ctx)
+		if peer := m.peer(id); peer != nil {
+			got.health, got.err = peer.Health(ctx)
 		}
 		return got
 	}
@@ -206,9 +206,6 @@ func (m *Manager) deletedAmong(ctx context.Context, ids []cluster.NodeID) (delet
 	unverified = make(map[cluster.NodeID]bool)
 	for id, got := range ask.All(ctx, ids, healthOf) {
 		switch {
-		case got.err != nil && cluster.KindOf(got.err) == cluster.BadRequest:
-			// The peer runs an old version without this call. It counts as intact, because otherwise no node could be
-			// replaced during an upgrade.
 		case got.err != nil:
 			unverified[id] = true
 		case cluster.NewProblems(got.health.Problems...).Has(cluster.DataDeleted):

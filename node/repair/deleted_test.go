@@ -29,17 +29,16 @@ func (p *failingHealth) Health(context.Context) (_ cluster.Health, err error) {
 }
 
 // n3 may be replaced only if the Raft logs of n1 and n2 have not been deleted. n2 is asked for its health up to twice.
-// An old version doesn't know that call, and is assumed to be intact.
 func TestPeerCountsAsIntactOnlyIfItSaysSo(t *testing.T) {
-	unknownCall := cluster.NewReplicaError(cluster.BadRequest, errSilent)
+	rejected := cluster.NewReplicaError(cluster.BadRequest, errSilent)
 	for name, test := range map[string]struct {
 		failures []error
 		counts   bool
 	}{
-		"it responds":      {failures: nil, counts: true},
-		"one call is lost": {failures: []error{context.DeadlineExceeded}, counts: true},
-		"no response":      {failures: []error{context.DeadlineExceeded, errSilent}, counts: false},
-		"an old version":   {failures: []error{unknownCall, unknownCall}, counts: true},
+		"it responds":         {failures: nil, counts: true},
+		"one call is lost":    {failures: []error{context.DeadlineExceeded}, counts: true},
+		"no response":         {failures: []error{context.DeadlineExceeded, errSilent}, counts: false},
+		"it rejects the call": {failures: []error{rejected, rejected}, counts: false},
 	} {
 		run(t, func(t *testing.T, f *fake) {
 			manager := New(Config{

@@ -140,12 +140,15 @@ func (r replica) StateAt(context.Context, uint64) (cluster.Digest, error) {
 	return r.states[r.id], nil
 }
 
+func (r replica) LastAudit(context.Context) (cluster.Audit, error) { return cluster.Audit{}, nil }
+
 func (r replica) Testify(context.Context) (testimony cluster.Testimony, _ error) {
 	r.do(func() {
 		if r.testifying != nil {
 			r.testifying(r.id)
 		}
 		testimony = r.testimonies[r.id]
+		testimony.Applied = r.roster.Index
 	})
 	testimony.Node = cluster.Incarnation{Node: r.id, Number: 1}
 	return testimony, nil

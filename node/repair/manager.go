@@ -16,6 +16,9 @@ import (
 
 // Peer has the calls that the manager makes to any node, including its own.
 type Peer interface {
+	cluster.Auditor
+	cluster.HealthReporter
+	cluster.Testifier
 	Status(ctx context.Context) (cluster.NodeStatus, error)
 	StateAt(ctx context.Context, index uint64) (cluster.Digest, error)
 	Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error
@@ -44,6 +47,8 @@ type Node interface {
 	// CheckBackup returns an error if statuses show that a majority was restored from a different backup than this
 	// node, and therefore belongs to another cluster.
 	CheckBackup(statuses map[cluster.NodeID]cluster.NodeStatus) error
+	// Compact takes a Raft snapshot, and discards the log up to it.
+	Compact() error
 	// Stop shuts the node down, and makes its Run return reason.
 	Stop(reason error)
 }

@@ -6,17 +6,10 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/feature"
 	"dems/internal/peer/ask"
 	"dems/internal/wait"
 	"dems/quorum"
 )
-
-// witness is a Peer that can report which commands have failed on it, and which it has refused. To refuse a command is
-// to skip it because it triggers a bug; see quorum.Trial.
-type witness interface {
-	Testify(ctx context.Context) (cluster.Testimony, error)
-}
 
 var errOtherRefusals = errors.New("no majority of the voters has refused the same commands")
 
@@ -24,10 +17,6 @@ var errOtherRefusals = errors.New("no majority of the voters has refused the sam
 // index of roster. Otherwise, the node must not become a voter, because it could execute a command that the others
 // skip. checkRefusals waits for nodes that are behind, until ctx ends.
 func (m *Manager) checkRefusals(ctx context.Context, id cluster.NodeID, roster *quorum.Roster) error {
-	if !feature.Has(roster.Topology.Level, feature.FailedCommands) {
-		return nil
-	}
-
 	// atIndex polls a node until it has applied roster.Index or ctx ends, and returns its last testimony.
 	atIndex := func(ctx context.Context, of cluster.Incarnation) cluster.Testimony {
 		for {
@@ -70,10 +59,10 @@ func (m *Manager) mayAwaitRefusal(ctx context.Context, id cluster.NodeID, voters
 	return testimony.Node.Node != id // the node hasn't responded, so it may be waiting
 }
 
-// testimonyOf asks the node id about its failed and refused commands. It returns the zero Testimony if the node doesn't
-// respond.
+// testimonyOf asks the node id about its failed and refused commands. To refuse a command is to skip it because it
+// triggers a bug; see quorum.Trial. It returns the zero Testimony if the node doesn't respond.
 func (m *Manager) testimonyOf(ctx context.Context, id cluster.NodeID) cluster.Testimony {
-	if peer, is := m.peer(id).(witness); is {
+	if peer := m.peer(id); peer != nil {
 		if testimony, err := peer.Testify(ctx); err == nil && testimony.Node.Node == id {
 			return testimony
 		}

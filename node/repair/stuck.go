@@ -7,11 +7,6 @@ import (
 	"dems/quorum"
 )
 
-// compactor is a Node that can take a Raft snapshot and compact its log on demand.
-type compactor interface {
-	Compact() error
-}
-
 // stuckRounds is how many rounds of watchHealth must find a member stuck before it is convicted. If all nodes were held
 // up by the same thing, such as a slow entry or the decision to skip a command that triggers a bug, they don't get past
 // it at the same moment. The last one must not be convicted for that.
@@ -72,25 +67,23 @@ func (m *Manager) replaceStuck(
 
 // isStuck reports whether the node id says that it cannot get past an entry.
 func (m *Manager) isStuck(ctx context.Context, id cluster.NodeID) bool {
-	reporter, reports := m.peer(id).(cluster.HealthReporter)
-	if !reports {
+	peer := m.peer(id)
+	if peer == nil {
 		return false
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	health, _ := reporter.Health(ctx) // a node that doesn't respond doesn't count as stuck
+	health, _ := peer.Health(ctx) // a node that doesn't respond doesn't count as stuck
 	return cluster.NewProblems(health.Problems...).Has(cluster.Stuck)
 }
 
 // compactLog compacts this node's Raft log, so that the next incarnation of the stuck node id catches up from a
 // snapshot. Otherwise it would have to apply the entry at which it got stuck again.
 func (m *Manager) compactLog(id cluster.NodeID) {
-	if log, ok := m.config.Node.(compactor); ok {
-		if err := log.Compact(); err != nil {
-			m.logger.Info("the Raft log could not be compacted, so the stuck node may get stuck again after its replacement",
-				"of", id, "error", err)
-		}
+	if err := m.config.Node.Compact(); err != nil {
+		m.logger.Info("the Raft log could not be compacted, so the stuck node may get stuck again after its replacement",
+			"of", id, "error", err)
 	}
 }
 

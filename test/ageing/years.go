@@ -106,7 +106,7 @@ func compareCosts(early, late cost) error {
 
 // clearOut archives a year while the shop follows the feed, and then shows its tickets at the door of an event.
 func (t *theatre) clearOut(ctx context.Context, year int, s season, at dems.EventKey, shop *receiver) error {
-	before := dems.Position{Index: t.index, Place: cluster.MaxBatchCommands}
+	before := dems.Position{Index: t.index, Offset: cluster.MaxBatchCommands}
 	if err := t.archive(ctx, year, s); err != nil {
 		return err
 	}

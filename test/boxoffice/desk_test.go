@@ -151,7 +151,7 @@ func TestOneDatabaseAloneClosesNoSales(t *testing.T) {
 
 // A ticket code admits its holder, so a search for one must leave no trace of it, whether it succeeds or fails.
 func TestSearchedCodeIsInNoLog(t *testing.T) {
-	run(t, cluster.Level8, nil, func(o *office) {
+	run(t, nil, func(o *office) {
 		o.want(dems.OK, byCustomer(1, dems.BookEvent))
 		code := o.want(dems.OK, byCustomer(1, dems.GetBookingSchedule)).Tickets[0].Code
 		logger := slog.New(slog.NewTextHandler(o.Log, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -214,24 +214,15 @@ func TestSearchedCodeIsInNoLog(t *testing.T) {
 	})
 }
 
-// Level 8 adds three features for box-office staff: overLimit, ticket searches and closeAtEnd.
-func TestLevel7RefusesTheDesk(t *testing.T) {
-	run(t, cluster.Level7, nil, func(o *office) {
+func TestOrderOverTheLimitIsFound(t *testing.T) {
+	run(t, nil, func(o *office) {
 		order := dems.Command{Op: dems.PutOrder, By: manager, Customer: customerID(1), OverLimit: true}
 		order.OrderID, order.Items = "class", &[]dems.Item{{Event: event, Seats: 1}}
-		o.want(dems.UpgradeRequired, order)
+		o.want(dems.OK, order)
 
 		search := cluster.TicketSearch{By: manager, LocalTime: time.Now(), OrderID: "class"}
-		_, searchErr := o.core.SearchTickets(o.t.Context(), search)
-		_, changeErr := o.core.Change(o.t.Context(), cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{CloseAtEnd: new(false)}})
-		if dems.CodeOf(searchErr) != dems.UpgradeRequired || dems.CodeOf(changeErr) != dems.UpgradeRequired {
-			o.t.Errorf("a search: %v; closeAtEnd: %v", searchErr, changeErr)
-		}
-
-		o.change(cluster.Change{Kind: cluster.Raise})
-		o.want(dems.OK, order)
 		if found, err := o.core.SearchTickets(o.t.Context(), search); err != nil || len(found.Result.Tickets) != 1 {
-			o.t.Errorf("after the raise, a search finds %v: %v", found.Result.Tickets, err)
+			o.t.Errorf("a search finds %v: %v", found.Result.Tickets, err)
 		}
 	})
 }

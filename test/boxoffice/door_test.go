@@ -30,7 +30,7 @@ func (c *countingCore) DoorList(ctx context.Context, event dems.EventKey) (clust
 // A door list has the hashes of an event's ticket codes, for scanners that go offline. A majority of the nodes must
 // confirm it, and concurrent requests must share one read.
 func TestDoorListIsConfirmedAndShared(t *testing.T) {
-	run(t, cluster.Level9, nil, func(o *office) {
+	run(t, nil, func(o *office) {
 		// KeepsLimit leaves the monthly limit unchanged.
 		o.change(cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{OfflineDoors: new(true)}, KeepsLimit: true})
 		o.want(dems.OK, byCustomer(1, dems.BookEvent))

@@ -13,7 +13,7 @@ import (
 // an ordinary read (reads.ReadTimeout). A delay stands in for the size: the page has only the one event that run
 // creates.
 func TestLargePageMayTakeLong(t *testing.T) {
-	run(t, cluster.Level2, nil, func(o *office) {
+	run(t, nil, func(o *office) {
 		for _, id := range o.IDs() {
 			err := o.Node(id).Inject(o.t.Context(), cluster.Fault{Kind: cluster.Slow, Delay: 450 * time.Millisecond})
 			if err != nil {

@@ -32,13 +32,13 @@ type office struct {
 // clockSkews says how far the clock of each server is ahead. Servers that aren't listed have the correct time.
 type clockSkews map[string]time.Duration
 
-// run runs test in virtual time, on a new office at the given feature level.
-func run(t *testing.T, level cluster.Level, clocks clockSkews, test func(*office)) {
+// run runs test in virtual time, on a new office.
+func run(t *testing.T, clocks clockSkews, test func(*office)) {
 	story.Run(t, func(t *testing.T) {
 		o := &office{t: t, ahead: clocks["fe1"]}
 		o.Cluster = story.Start(t, 3, func(config *node.Config) {
 			ahead := clocks[string(config.ID)]
-			config.Level, config.Now = level, func() time.Time { return time.Now().Add(ahead) }
+			config.Now = func() time.Time { return time.Now().Add(ahead) }
 		})
 		o.core = o.Core("fe1")
 
@@ -109,7 +109,7 @@ const tolerance = 100 * time.Millisecond
 func TestHoldsAndOffersEndOnTime(t *testing.T) {
 	for name, clocks := range wrongMinorities {
 		t.Run(name, func(t *testing.T) {
-			run(t, cluster.Level2, clocks, func(o *office) {
+			run(t, clocks, func(o *office) {
 				o.setDetails(dems.Details{OfferSeconds: 5})
 
 				began := time.Now()
@@ -132,7 +132,7 @@ func TestHoldsAndOffersEndOnTime(t *testing.T) {
 func TestWindowsGoByTheMajority(t *testing.T) {
 	for name, clocks := range wrongMinorities {
 		t.Run(name, func(t *testing.T) {
-			run(t, cluster.Level2, clocks, func(o *office) {
+			run(t, clocks, func(o *office) {
 				opens := time.Now().Add(5 * time.Second)
 				closes := opens.Add(5 * time.Second)
 				o.setDetails(dems.Details{Opens: opens, Closes: closes})
@@ -157,7 +157,7 @@ func TestFarNodeOutvotesAWrongClock(t *testing.T) {
 	for _, roundTrip := range []time.Duration{140 * time.Millisecond, 450 * time.Millisecond} {
 		for _, clocks := range []clockSkews{{"n2": time.Hour}, {"n2": -time.Hour}, {"n1": -time.Hour}} {
 			t.Run(fmt.Sprint(roundTrip, clocks), func(t *testing.T) {
-				run(t, cluster.Level2, clocks, func(o *office) {
+				run(t, clocks, func(o *office) {
 					o.Network.SetLink(o.Address("n1"), o.Address("n3"), faultnet.Link{Delay: roundTrip / 2})
 					o.Network.SetLink(o.Address("n3"), o.Address("n1"), faultnet.Link{Delay: roundTrip / 2})
 					o.setDetails(dems.Details{Opens: time.Now().Add(3 * time.Second)})
@@ -179,7 +179,7 @@ func TestFarNodeOutvotesAWrongClock(t *testing.T) {
 func TestHoldEndsLateWithoutARightMajority(t *testing.T) {
 	for name, clocks := range map[string]clockSkews{"ahead": {"n1": 20 * time.Second}, "behind": {"n1": -20 * time.Second}} {
 		t.Run(name, func(t *testing.T) {
-			run(t, cluster.Level2, clocks, func(o *office) {
+			run(t, clocks, func(o *office) {
 				o.KillNode("n3")
 
 				began := time.Now()
@@ -192,7 +192,7 @@ func TestHoldEndsLateWithoutARightMajority(t *testing.T) {
 }
 
 func TestNextLeaderEndsTheHold(t *testing.T) {
-	run(t, cluster.Level2, nil, func(o *office) {
+	run(t, nil, func(o *office) {
 		expires := o.want(dems.OK, byCustomer(1, dems.HoldSeat)).Holds[0].Expires
 		time.Sleep(time.Until(expires.Add(-2 * time.Second)))
 		o.KillNode("n1")
@@ -205,7 +205,7 @@ func TestNextLeaderEndsTheHold(t *testing.T) {
 // TestFirstBatchAfterAnOutageHasTheTime has sales close while no node runs. The next leader has not
 // applied the window yet when the booking arrives.
 func TestFirstBatchAfterAnOutageHasTheTime(t *testing.T) {
-	run(t, cluster.Level2, nil, func(o *office) {
+	run(t, nil, func(o *office) {
 		o.setDetails(dems.Details{Closes: time.Now().Add(5 * time.Second)})
 		for _, id := range o.IDs() {
 			o.KillNode(id)
@@ -221,7 +221,7 @@ func TestFirstBatchAfterAnOutageHasTheTime(t *testing.T) {
 
 // An idle cluster writes no log entries to keep time, except for the one that makes the hold expire.
 func TestNothingIsOrderedUntilSomethingIsDue(t *testing.T) {
-	run(t, cluster.Level2, nil, func(o *office) {
+	run(t, nil, func(o *office) {
 		expires := o.want(dems.OK, byCustomer(1, dems.HoldSeat)).Holds[0].Expires
 		time.Sleep(time.Second)
 		before := o.Status("n1").Applied
@@ -236,34 +236,8 @@ func TestNothingIsOrderedUntilSomethingIsDue(t *testing.T) {
 	})
 }
 
-// Holds, waiting lists, event details, preconditions and searches all need level 2.
-func TestLevel1RefusesTheBoxOffice(t *testing.T) {
-	run(t, cluster.Level1, nil, func(o *office) {
-		titled := dems.Command{Op: dems.AddEvent, By: manager, Event: event, Patch: dems.NewPatch(dems.Details{Title: "Go"})}
-		conditional := dems.Command{Op: dems.RemoveEvent, By: manager, Event: event, If: dems.Precondition{Exists: true}}
-		list := dems.Command{Op: dems.ListWaitlist, By: manager, Event: event, Limit: 1}
-		for _, command := range []dems.Command{byCustomer(1, dems.HoldSeat), byCustomer(1, dems.LeaveWaitlist), titled, conditional, list} {
-			o.want(dems.UpgradeRequired, command)
-		}
-
-		_, err := o.core.Browse(o.t.Context(), dems.Browse{Limit: 1, Query: "go"})
-		if dems.CodeOf(err) != dems.UpgradeRequired {
-			o.t.Errorf("a search: %v", err)
-		}
-
-		// The leader does not rely on the front end.
-		batch := cluster.Batch{Session: 1, Number: 1, Commands: []dems.Command{byCustomer(1, dems.HoldSeat)}}
-		o.wantRefusal(cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
-
-		if _, err := o.core.Change(o.t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-			o.t.Fatal(err)
-		}
-		o.want(dems.OK, byCustomer(1, dems.HoldSeat))
-	})
-}
-
 func TestOnlyTheLeaderSaysTheTime(t *testing.T) {
-	run(t, cluster.Level2, nil, func(o *office) {
+	run(t, nil, func(o *office) {
 		later := time.Now().Add(time.Minute)
 		stamp := cluster.Time{AtLeast: later, AtMost: later}
 		batch := cluster.Batch{Session: 1, Number: 1, Commands: []dems.Command{byCustomer(1, dems.BookEvent)}}

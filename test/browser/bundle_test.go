@@ -165,10 +165,7 @@ func TestPageDuringUpgrade(t *testing.T) {
 	t.Parallel()
 	browser := startBrowser(t)
 	t.Run("page of another bundle", func(t *testing.T) { testPageOfAnotherBundle(t, startHoldingCustomer(t, browser)) })
-	t.Run("open page", func(t *testing.T) {
-		p := startHoldingCustomer(t, browser)
-		testOpenPageMissesFile(t, p, withoutFilesUntilReload(p.frontEnd))
-	})
+	t.Run("open page", func(t *testing.T) { testOpenPageMissesFile(t, startHoldingCustomer(t, browser)) })
 }
 
 // withoutFilesUntilReload acts as a front end of another version, which lacks the files of a page that is already open.
@@ -198,7 +195,7 @@ func startHoldingCustomer(t *testing.T, browser context.Context) *consoleProxy {
 // expectHeldSeats expects a page with styles that shows the customer's hold, and that has changed nothing.
 func (p *consoleProxy) expectHeldSeats(w *window) {
 	p.t.Helper()
-	w.waitUntil(`/Order cart is (on hold|held)/.test(document.body.innerText)`)         // version 0.7.0 says "held"
+	w.waitUntil(`document.body.innerText.includes('Order cart is on hold')`)
 	w.waitUntil(`getComputedStyle(document.querySelector('.top')).display !== 'block'`) // the header is a block only without styles
 	p.expectEvent(recital, `"held":2`)
 	p.expectWrites(0)
@@ -218,12 +215,13 @@ func testPageOfAnotherBundle(_ *testing.T, p *consoleProxy) {
 }
 
 // testOpenPageMissesFile replaces the front end under an open page, which then needs the code for staff.
-func testOpenPageMissesFile(_ *testing.T, p *consoleProxy, released http.Handler) {
+func testOpenPageMissesFile(_ *testing.T, p *consoleProxy) {
 	w := p.open(visitor, desktopWidth)
 	p.expectHeldSeats(w)
 	w.runScript(`window.isFirstLoad = true`)
 
-	p.on("GET /($|console/)", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { released.ServeHTTP(w, r) })
+	other := withoutFilesUntilReload(p.frontEnd)
+	p.on("GET /($|console/)", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { other.ServeHTTP(w, r) })
 	w.click("Cluster")
 	w.waitUntil(`!window.isFirstLoad && document.querySelector('.loom') !== null`) // reloaded, and shows the table of nodes
 	w.click("Events")

@@ -20,7 +20,6 @@ func testPageArchives(t *testing.T, p *consoleProxy) {
 		t.Fatal(err)
 	}
 
-	p.upgradeCluster()
 	w := p.open("TORM0001", desktopWidth)
 	w.captureDownloads()
 	w.pressNamed("Import")

@@ -28,12 +28,6 @@ const (
 // eventFields is the JSON body of a request that adds or changes an event.
 type eventFields map[string]any
 
-// upgradeCluster upgrades the cluster, which starts at feature level 1, to the highest level.
-func (p *consoleProxy) upgradeCluster() {
-	p.t.Helper()
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade", "")
-}
-
 // putEvent adds or changes an event as manager 0002 of its city, who is a colleague of the page's user.
 func (p *consoleProxy) putEvent(event string, fields eventFields) {
 	p.t.Helper()
@@ -101,30 +95,8 @@ func (w *window) nextDownload() string {
 	return evaluate[string](w, `files.shift()`)
 }
 
-// testPageAtLevel1 checks that the page offers no event details, waiting lists or search at feature level 1, and that
-// it notices an upgrade without a reload.
-func testPageAtLevel1(_ *testing.T, p *consoleProxy) {
-	p.addEvent(fridaySeminar, seatCounts{capacity: 1, booked: 1})
-	w := p.open("TORM0001", desktopWidth)
-	w.clickOn("[data-do=choose]")
-	w.has(1, bookedSeatRow)
-	w.has(0, "[data-do=edit], [data-do=door], .recent")
-	w.click("Add an event")
-	w.has(1, "[data-submit=create] .main:not([aria-disabled])")
-	w.has(0, "#title")
-
-	w.click("Events")
-	w.fill("#customer", "TORC0002")
-	w.has(1, "[data-do=next]")
-	w.has(0, "[data-do=join], #search, .note")
-
-	p.upgradeCluster()
-	w.has(2, "[data-do=join], #search")
-}
-
 // testPageWaitsForOffer takes a customer through a waiting list, in a browser whose clock is years off.
 func testPageWaitsForOffer(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.addEvent(fridaySeminar, seatCounts{capacity: 1, booked: 1})
 	p.putEvent(fridaySeminar, eventFields{"title": "Night Sky", "offerSeconds": 630}) // 10.5 minutes
 	p.joinWaitingList("TORC0002", fridaySeminar)
@@ -186,7 +158,6 @@ func testPageWaitsForOffer(t *testing.T, p *consoleProxy) {
 
 // testPageSearch filters and searches the programme, and then tries to book an event whose sales have just closed.
 func testPageSearch(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(fridaySeminar, eventFields{"capacity": 5, "title": "Pottery", "description": "Bring an apron."})
 	p.putEvent(saturdaySeminar, eventFields{"capacity": 5, "title": "Glass", "opens": "2099-01-01T12:00:00Z"})
 	p.putEvent("seminar/TORE010234", eventFields{"capacity": 5, "title": awkwardTitle, "venue": "Harbour Hall",
@@ -220,7 +191,6 @@ func testPageSearch(_ *testing.T, p *consoleProxy) {
 // testPageNews checks the notices that a customer gets when somebody else changes their seats, both while the page is
 // open and between two visits. The page must poll the change feed, and not keep a connection open.
 func testPageNews(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 2})
 	p.addEvent(saturdaySeminar, seatCounts{capacity: 5})
 	p.putEvent(fridaySeminar, eventFields{"title": "Pottery"})
@@ -269,7 +239,6 @@ func testPageNews(t *testing.T, p *consoleProxy) {
 
 // testPageNewsWithToken reads changes as a customer's token gets them: without the operations of other customers.
 func testPageNewsWithToken(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.addEvent(fridaySeminar, seatCounts{capacity: 1, booked: 1})
 	p.addEvent(saturdaySeminar, seatCounts{capacity: 1, booked: 1})
 	p.joinWaitingList("MTLC0001", fridaySeminar)
@@ -297,7 +266,6 @@ func testPageNewsWithToken(_ *testing.T, p *consoleProxy) {
 func testPageCalendarFile(t *testing.T, p *consoleProxy) {
 	const maxLineBytes = 75 + len("\r\n") // RFC 5545
 	title := awkwardTitle + strings.Repeat("京🎭", 80)
-	p.upgradeCluster()
 	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 1})
 	p.putEvent(fridaySeminar, eventFields{"title": title, "venue": "Hall 1, East", "startTime": "22:00", "endTime": "01:30"})
 

@@ -5,7 +5,6 @@ package browser
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -30,7 +29,6 @@ var (
 // stageTheatre adds a programme with custom IDs and types, in which 24 May has 200 talks.
 func (p *consoleProxy) stageTheatre() {
 	p.t.Helper()
-	p.upgradeCluster()
 	p.mustSend("TORM0002", http.MethodPut, "/v1/types/play", `{"label":"Play"}`)
 	// Every JavaScript object has a property "constructor", which the page must not mistake for this type.
 	p.mustSend("TORM0002", http.MethodPut, "/v1/types/constructor", `{"label":"Builders' talk"}`)
@@ -220,31 +218,19 @@ func testPageManagerWithCustomIDs(t *testing.T, p *consoleProxy) {
 	w.auditView("theatre-who")
 }
 
-// testPageTitlesAtLevel2 removes an event at feature level 2, where the cluster chooses the event that guests move to.
+// testPageRechecksTitles removes an event, and lets the cluster choose the event that guests move to.
 // The one in the preview sells out just before the manager confirms, so the page has to ask again.
-func testPageTitlesAtLevel2(t *testing.T, p *consoleProxy) {
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=2", "")
+func testPageRechecksTitles(_ *testing.T, p *consoleProxy) {
 	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 1})
 	p.putEvent(fridaySeminar, eventFields{"title": "Hamlet"})
 	p.putEvent(saturdaySeminar, eventFields{"title": "Hamlet", "capacity": 1})
 	p.putEvent("seminar/TORM220533", eventFields{"title": "Peter Pan", "capacity": 5})
 
-	// The page learns the level without a request that is refused.
-	p.on("GET /v1/(events|types|settings|registry)\\?", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-		answer := httptest.NewRecorder()
-		frontEnd.ServeHTTP(answer, r)
-		if answer.Code >= 400 && r.Context().Err() == nil {
-			t.Errorf("%s: %s", r.URL, answer.Body)
-		}
-		answerWith(answer.Code, "application/json", answer.Body.String())(w, r, nil)
-	})
-
 	w := p.open("TORM0001", desktopWidth)
 	w.clickOn(fmt.Sprintf("[value=%q]", fridaySeminar))
 	w.click(removeEventButton)
-	w.click(moveBookings)
+	w.moveBookingsTo(clustersChoice)
 	w.shows("1 to Hamlet, Sat 21 May, morning")
-	w.has(0, "#target")
 	w.click("Remove event (move 1, cancel 0)")
 
 	release := p.delay("GET .*/removal")

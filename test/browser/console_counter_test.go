@@ -31,7 +31,6 @@ func (w *window) addCategory(name, seats string) {
 // testPageSeasonSetup adds a type and an event of it, gives it categories, and postpones it.
 func testPageSeasonSetup(_ *testing.T, p *consoleProxy) {
 	const event = "childrenstheatre/TOR:peter-pan-2033-05-20-1500"
-	p.upgradeCluster()
 	w := p.open("TORM0001", desktopWidth)
 	w.shows("There are no events in May 2033.")
 	w.has(1, `.note a[href="#import"]`)

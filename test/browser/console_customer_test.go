@@ -156,8 +156,8 @@ func testPageLongList(_ *testing.T, p *consoleProxy) {
 	for _, event := range []string{"seminar/TORM100519", "seminar/TORM110519", "seminar/TORM120519"} {
 		p.addEvent(event, seatCounts{capacity: 5})
 	}
-	p.on("limit=1000", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-		r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "limit=1000", "limit=2", 1)
+	p.on("limit=100(&|$)", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "limit=100", "limit=2", 1)
 		frontEnd.ServeHTTP(w, r)
 	})
 
@@ -179,7 +179,6 @@ func testPageLongList(_ *testing.T, p *consoleProxy) {
 // testPageEmptyTypes shows that the filter lists only types with events, including those whose events are not on the page.
 func testPageEmptyTypes(_ *testing.T, p *consoleProxy) {
 	const options = `[...document.querySelectorAll('[name=eventType] option')].map(({value}) => value).sort().join()`
-	p.upgradeCluster()
 	p.mustSend("TORM0002", http.MethodPut, "/v1/types/drill", `{"label":"Drill"}`)
 	p.mustSend("TORM0002", http.MethodPut, "/v1/types/play", `{"label":"Play"}`)
 	p.putEvent("play/TOR:lear", eventFields{"date": "2033-06-03", "capacity": 5})
@@ -208,7 +207,7 @@ func testPageNextUser(t *testing.T, p *consoleProxy) {
 	w.has(1, "[name=eventType] [value=seminar]")
 	w.fill("[name=eventType]", "seminar")
 	w.click("Swap Seminar, Toronto, Fri 20 May, morning")
-	p.on("POST", dropConnection)
+	p.on("POST /v1/customers/", dropConnection)
 	w.click("Swap to this: Seminar, Toronto, Sat 21 May, morning")
 	w.shows("Waiting for confirmation.")
 
@@ -226,7 +225,7 @@ func testPageNextUser(t *testing.T, p *consoleProxy) {
 	}
 
 	// Let a booking of the new user run through all its retries. The previous user's swap must not be sent meanwhile.
-	p.on("POST", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+	p.on("POST /v1/customers/", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		if r.URL.Path != "/v1/customers/OTWC0001/bookings" {
 			t.Errorf("the page still sends %s", r.URL.Path)
 		}

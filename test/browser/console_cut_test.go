@@ -21,7 +21,6 @@ func (p *consoleProxy) truncateWith(pattern string, proxy *cutproxy.Proxy) {
 // testPageCutChanges truncates a page of the change feed at each position that cutproxy.Every chooses. readChanges must
 // fail on all of them, because a view would otherwise move its bookmark past changes that it has not seen.
 func testPageCutChanges(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 2})
 	w := p.open("TORM0001", desktopWidth)
 	w.has(1, "[data-do=choose]")
@@ -51,7 +50,6 @@ func testPageCutChanges(t *testing.T, p *consoleProxy) {
 }
 
 func testPageCutDoorList(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 2})
 	w := p.open("TORM0001", desktopWidth)
 	w.clickOn("[data-do=choose]")
@@ -61,7 +59,6 @@ func testPageCutDoorList(t *testing.T, p *consoleProxy) {
 }
 
 func testPageCutBackup(t *testing.T, p *consoleProxy) {
-	// cutproxy cuts at lines, and at level 1 a backup has those of the city logs.
 	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 1})
 	w := p.open(noUser, desktopWidth)
 	w.has(1, "[data-do=backup]")

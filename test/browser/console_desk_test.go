@@ -14,12 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp/kb"
-
 	"dems"
 	"dems/internal/calendar"
-	"dems/internal/ending"
-	"dems/internal/feature"
 )
 
 const festivalPlay = "play/TOR:peter-pan"
@@ -44,7 +40,6 @@ func openFestivalCounter(p *consoleProxy) *window {
 // testPageDesk sells to a school class, and finds it by a part of its name and by a code.
 func testPageDesk(t *testing.T, p *consoleProxy) {
 	const school = "Hillside Primary School"
-	p.upgradeCluster()
 	w := openFestivalCounter(p)
 	w.click("Sell 28 seats")
 	w.shows("Sell 28 seats over the limit?")
@@ -89,28 +84,10 @@ func testPageDesk(t *testing.T, p *consoleProxy) {
 	}
 }
 
-// testPageDeskAtLevel7 checks that the page neither sells over the limit nor uses the cluster's ticket search, because
-// both need feature level 8.
-func testPageDeskAtLevel7(_ *testing.T, p *consoleProxy) {
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=7", "")
-	w := openFestivalCounter(p)
-	w.shows("This event is limited to 6 seats per customer.")
-	w.has(1, "[data-submit=sell] .main[aria-disabled]")
-
-	p.bookOrder("TORC:Soren-Weiss", "1", orderItem(festivalPlay, 2, "stalls"))
-	w.click("Find a guest")
-	w.shows("select the event first")
-	w.typeKeys("weiß", kb.Enter)
-	w.click("TORC:Soren-Weiss")
-	w.has(2, panelRow)
-	p.expectWrites(0)
-}
-
 // testPageEndedMatinee opens the programme at 17:00 in Toronto, between two shows.
 func testPageEndedMatinee(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.on("GET /v1/registry", answerWith(http.StatusOK, "application/json",
-		`{"level":8,"cities":[{"city":"TOR","name":"Toronto","zone":"America/Toronto"}]}`))
+		`{"cities":[{"city":"TOR","name":"Toronto","zone":"America/Toronto"}]}`))
 	p.mustSend(noUser, http.MethodPut, "/v1/settings", `{"monthlyLimit":3,"closeAtEnd":true}`)
 	show := func(title, start, end string) eventFields {
 		return eventFields{"title": title, "date": "2033-05-20", "startTime": start, "endTime": end, "capacity": 5}
@@ -164,18 +141,13 @@ func testPageDeskRules(t *testing.T, p *consoleProxy) {
 		}
 	}
 
-	// With feature.OneEnd, an event without an end time ends at midnight.
-	for hasOneEnd, want := range map[bool]string{false: "", true: "DTEND:20330601T000000"} {
-		got := awaitCalendarEnd(w, hasOneEnd)
-		if got != want {
-			t.Errorf("the calendar file of an event without an end time has %q, want %q", got, want)
-		}
+	// An event without an end time ends at midnight.
+	if got, want := awaitCalendarEnd(w), "DTEND:20330601T000000"; got != want {
+		t.Errorf("the calendar file of an event without an end time has %q, want %q", got, want)
 	}
 
-	for _, id := range []string{"TOR:gala", "TORE310533"} {
-		compareEndRules(t, w, id, feature.OneEnd.Level()-1)
-		compareEndRules(t, w, id, feature.OneEnd.Level())
-	}
+	compareEndRules(t, w, "TOR:gala")
+	compareEndRules(t, w, "TORE310533")
 
 	for _, zone := range []string{"America/Toronto", "Australia/Sydney", "Asia/Kolkata", "Europe/Dublin", "Africa/Casablanca"} {
 		for _, date := range []string{"2024-01-15", "2024-03-25", "2024-07-01", "2024-11-02"} {
@@ -220,18 +192,18 @@ func observancesIn(file string) (found []string) {
 }
 
 // awaitCalendarEnd returns the DTEND line of an event that starts on 31 May 2033 and has no end time, or "".
-func awaitCalendarEnd(w *window, hasOneEnd bool) string {
-	w.runScript(fmt.Sprintf(`window.calendarText = '', calendarEntry({eventID: 'TORE310533', startTime: '19:00'},
-	  {customer: 'TORC0001', kind: 'Play', now: 0, hasOneEnd: %t}).text().then((text) => window.calendarText = text)`, hasOneEnd))
+func awaitCalendarEnd(w *window) string {
+	w.runScript(`window.calendarText = '', calendarEntry({eventID: 'TORE310533', startTime: '19:00'},
+	  {customer: 'TORC0001', kind: 'Play', now: 0}).text().then((text) => window.calendarText = text)`)
 	w.waitUntil(`window.calendarText !== ''`)
 	return evaluate[string](w, `window.calendarText.match(/DTEND.*/)?.[0] ?? ''`)
 }
 
 // compareEndRules compares the page's end of an event on 31 May 2033 with the cluster's, for each kind of dates and times.
-func compareEndRules(t *testing.T, w *window, eventID string, level uint8) {
+func compareEndRules(t *testing.T, w *window, eventID string) {
 	t.Helper()
 	id, _ := dems.ParseEventID(eventID)
-	rule, date := ending.RuleAt(level), dems.Date{Year: 33, Month: 5, Day: 31}
+	date := dems.Date{Year: 33, Month: 5, Day: 31}
 	times := []dems.TimeOfDay{0, dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(3, 0), dems.NewTimeOfDay(22, 0)} // 0 is "not set"
 
 	var events, want []string
@@ -241,17 +213,17 @@ func compareEndRules(t *testing.T, w *window, eventID string, level uint8) {
 				details := &dems.Details{Date: date, EndDate: endDate, StartTime: start, EndTime: end}
 				event, _ := json.Marshal(details.Caption())
 				events = append(events, string(event))
-				want = append(want, fmt.Sprint(rule.LocalEnd(id, details).UnixMilli(), rule.OverAt(id, details).UnixMilli()))
+				view := dems.EventView{Key: dems.KeyOf("seminar", id), Details: details}
+				want = append(want, fmt.Sprint(dems.LocalEndOf(id, details).UnixMilli(), view.OverAt().UnixMilli()))
 			}
 		}
 	}
 
 	got := evaluate[[]string](w, fmt.Sprintf(`[%s].map((caption) => ({...caption, eventID: %q}))
-	  .map((event) => localEndOf(event, %[3]t) + ' ' + overAt(event, %[3]t))`,
-		strings.Join(events, ","), eventID, feature.Has(level, feature.OneEnd)))
+	  .map((event) => localEndOf(event) + ' ' + overAt(event))`, strings.Join(events, ","), eventID))
 	for i := range want {
 		if got[i] != want[i] {
-			t.Errorf("at level %d, %s with %s ends and is over at %s, want %s", level, id, events[i], got[i], want[i])
+			t.Errorf("%s with %s ends and is over at %s, want %s", id, events[i], got[i], want[i])
 		}
 	}
 }

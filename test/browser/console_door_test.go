@@ -23,7 +23,6 @@ const (
 // stageDoorTickets adds a play on the page's today and one a week later, and returns the codes of some tickets for today.
 func (p *consoleProxy) stageDoorTickets(tickets int) []string {
 	p.t.Helper()
-	p.upgradeCluster()
 
 	for event, date := range map[string]string{doorTonight: "2033-05-15", doorNextWeek: "2033-05-22"} {
 		p.putEvent(event, eventFields{
@@ -133,7 +132,6 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 
 // testPageDoorOfConvention has a manager find talks among 200 of a day, and check in for two of them.
 func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	talk := func(number int) string { return fmt.Sprintf("seminar/TOR:talk-%d", number) }
 	for number := range 200 {
 		p.putEvent(talk(number), eventFields{

@@ -28,7 +28,6 @@ func (p *consoleProxy) expectEvent(event string, texts ...string) {
 
 // testPageColleagueEdits changes an event while a manager edits it.
 func testPageColleagueEdits(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(fridaySeminar, eventFields{"capacity": 5, "title": "Pottery", "venue": "Shed", "description": "\nOne\r\ntwo",
 		"startTime": "09:00", "closes": "2099-01-01T12:00:30Z"})
 
@@ -89,7 +88,6 @@ func testPageColleagueEdits(_ *testing.T, p *consoleProxy) {
 // testPageColleagueAdds has a colleague add the same event while the page's request is delayed, and change it again
 // while the page asks whether to overwrite it.
 func testPageColleagueAdds(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	w := p.open("TORM0001", desktopWidth)
 	w.click("Add an event")
 	w.fill("#date", "2033-05-20")
@@ -125,7 +123,6 @@ func testPageColleagueAdds(_ *testing.T, p *consoleProxy) {
 // testPageColleagueAddsSeats has a colleague add a seat, which the waiting customer gets. The open form still has the
 // old capacity, which is now less than the booked seats, but must be able to save.
 func testPageColleagueAddsSeats(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.addEvent(fridaySeminar, seatCounts{capacity: 1, booked: 1})
 	p.joinWaitingList("TORC0002", fridaySeminar)
 
@@ -145,7 +142,6 @@ func testPageColleagueAddsSeats(_ *testing.T, p *consoleProxy) {
 // testPageSalesWindow saves an event that is on sale for 30 seconds, although the form shows only minutes, and so has
 // the same time in both fields. Typing two equal times is rejected. Typing the event's own opening time is no change.
 func testPageSalesWindow(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(fridaySeminar, eventFields{"capacity": 5, "opens": "2033-05-01T12:00:00Z", "closes": "2033-05-01T12:00:30Z"})
 
 	w := p.open("TORM0001", desktopWidth)
@@ -176,7 +172,6 @@ func testPageSalesWindow(_ *testing.T, p *consoleProxy) {
 
 // testPageEventLists reads the waiting list, the door list and the changes of an event, and removes it.
 func testPageEventLists(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(fridaySeminar, eventFields{"capacity": 6, "title": awkwardTitle})
 	booked := []string{"TORC0009", "MTLC0001", "TORC0003", "OTWC0007", "TORC0001"}
 	for _, customer := range booked {
@@ -268,7 +263,6 @@ func testPageTitledMonth(_ *testing.T, p *consoleProxy) {
 		{},
 		{"title": "Pottery", "venue": "The Shed", "opens": "2099-01-01T12:00:00Z"},
 	}
-	p.upgradeCluster()
 	for number := range 31 * 3 { // morning, afternoon and evening of each day in May
 		fields := texts[number%len(texts)]
 		fields["capacity"], fields["offerSeconds"] = 1+number%2*39, 900 // 1 and 40 seats in turn

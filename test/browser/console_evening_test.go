@@ -29,7 +29,6 @@ func (p *consoleProxy) serveAnonymouslyAt(now time.Time, config rest.Config) {
 // testPageInTheEvening has more finished shows than fit on a page. A stranger first sees those that are still on. A
 // stranger is a visitor who is not signed in.
 func testPageInTheEvening(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.setZone()
 	show := func(id, start, end string) {
 		p.putEvent("seminar/TOR:"+id, eventFields{"title": id, "date": "2033-05-15", "startTime": start, "endTime": end, "capacity": 5})
@@ -54,7 +53,6 @@ func testPageInTheEvening(_ *testing.T, p *consoleProxy) {
 
 // testElementAfterTheShow checks that <dems-hall> offers no seats once its event has ended by the server's clock.
 func testElementAfterTheShow(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.setZone()
 	p.stageSquareHall(concert, smallSide)
 	p.putEvent(concert, eventFields{"date": "2033-05-15", "startTime": "15:00", "endTime": "17:30"})

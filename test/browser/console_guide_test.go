@@ -19,7 +19,6 @@ const (
 
 // testPageGuide follows docs/box-office/guide.md, from a spreadsheet to the door.
 func testPageGuide(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.mustSend(noUser, http.MethodPut, "/v1/settings", `{"offlineDoors":true}`) // as in a new cluster
 	w := p.open(noUser, desktopWidth)
 	w.shows("Choose a role")

@@ -39,7 +39,6 @@ func planOf(rows []dems.PlanRow) string {
 // stageHall uploads the seating plan TOR:main, and adds a concert that does not use it yet.
 func (p *consoleProxy) stageHall(rows []dems.PlanRow) {
 	p.t.Helper()
-	p.upgradeCluster()
 	p.mustSend("TORM0002", http.MethodPut, "/v1/plans/TOR:main", planOf(rows))
 	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 1, "seatsPerCustomer": 6,
@@ -270,7 +269,6 @@ func managerAdmitsByNumber(w *window) {
 
 // testPageUploadsPlan corrects a plan that has a place twice, saves it, and removes it.
 func testPageUploadsPlan(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	w := p.open("TORM0001", desktopWidth)
 	upload := func(lines ...string) {
 		path := filepath.Join(t.TempDir(), "Studio 2.csv")
@@ -327,10 +325,9 @@ func testPageAddsSeats(t *testing.T, p *consoleProxy) {
 	}
 }
 
-// testPageHallCounter checks that assigning a seating plan at feature level 4 keeps the event's lower capacity. It then
-// puts a party that fits in no row on the waiting list.
+// testPageHallCounter checks that assigning a seating plan keeps the event's lower capacity. It then puts a party
+// that fits in no row on the waiting list.
 func testPageHallCounter(_ *testing.T, p *consoleProxy) {
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=4", "")
 	p.mustSend("TORM0002", http.MethodPut, "/v1/plans/TOR:main", planOf(wideHall()))
 	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "capacity": 200, "seatsPerCustomer": 20,
@@ -364,12 +361,11 @@ func testPageHallCounter(_ *testing.T, p *consoleProxy) {
 	w.typeKeys("Lee")
 	w.auditLayouts("hall-wait", "body")
 	w.click("Add to the waiting list")
-	w.shows("TORC:Lee is on the waiting list for 8 seats, at position 1.")
+	w.shows("Lee is on the waiting list for 8 seats, at position 1.")
 }
 
 // testPageUnsoldPlaces changes a fixed capacity of 10 to the automatic one of a plan with 16 seats.
 func testPageUnsoldPlaces(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.stageSquareHall(concert, smallSide)
 	p.putEvent(concert, eventFields{"capacity": 10})
 

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -34,13 +33,10 @@ const (
 	importRequest  = `^POST /v1/import\?`
 )
 
-// openImport opens the view for imports of a cluster at level 3.
+// openImport opens the view for imports.
 func (p *consoleProxy) openImport(width int64) *window {
 	p.t.Helper()
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=3", "")
-
 	w := p.open("TORM0001", width)
-	w.shows("Toronto") // the city's name arrives together with the feature level
 	w.click("Import")
 	w.shows("Drop a programme or a guest list here.")
 	return w
@@ -142,19 +138,24 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 	w.click("Import only the rows with RSVP: Yes")
 	w.auditLayouts("the preview of a guest list", "body", allWidths...)
 	w.click("Import 1 row")
-	w.shows("Imported guests.csv: 1 new booking.")
+	w.shows("Imported guests.csv: 1 new booking and 1 new contact.")
 	w.shows("2 rows are not selected.")
 	p.expectExported(`"customerID":"TORC:17"`, 1)
 	p.expectExported(`"seats":3`, 1)
 
 	// A longer file books only the new guest. Without contacts, a corrected name can only be warned of.
-	w.dropText("friends.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smyth,di@example.org\n")
+	dropWithoutContacts := func(name, content string) {
+		w.dropText(name, content)
+		w.click("Store names and email addresses")
+		w.has(1, "[name=contacts]:not(:checked)")
+	}
+	dropWithoutContacts("friends.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smyth,di@example.org\n")
 	w.click("Import 1 row")
 	w.shows("Imported friends.csv: 1 new booking.")
-	w.dropText("longer.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smyth,di@example.org\nseminar/TOR:gala,Ed,ed@example.org\n")
+	dropWithoutContacts("longer.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smyth,di@example.org\nseminar/TOR:gala,Ed,ed@example.org\n")
 	w.click("Import 1 row")
 	w.shows("Imported longer.csv: 1 new booking.")
-	w.dropText("corrected.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smith,di@example.org\nseminar/TOR:gala,Ed,ed@example.org\n")
+	dropWithoutContacts("corrected.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smith,di@example.org\nseminar/TOR:gala,Ed,ed@example.org\n")
 	w.shows("that guest gets a second seat")
 	w.mentionsNoFlags()
 
@@ -164,22 +165,11 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 	w.mentionsNoFlags()
 }
 
-// testPageImportEarly drops a guest list before the page knows the feature level, on which the defaults depend.
-func testPageImportEarly(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
-	p.on("GET /v1/registry", answerHTML(http.StatusBadGateway))
-
-	w := p.open("TORM0001", desktopWidth)
-	w.click("Import")
-	w.has(1, ".dropzone")
+// testPageImportEarly drops a guest list before the page has loaded the cities. The defaults don't depend on those.
+func testPageImportEarly(_ *testing.T, p *consoleProxy) {
+	p.delay("GET /v1/registry")
+	w := p.openImport(desktopWidth)
 	w.dropText("guests.csv", guestFile(notableGuests))
-	w.shows("Could not read guests.csv.")
-
-	deliverLevel := p.delay("GET /v1/registry")
-	w.dropText("guests.csv", guestFile(notableGuests))
-	time.Sleep(200 * time.Millisecond) // lets the page read the file, which has no visible effect
-	deliverLevel()
-
 	w.has(1, "[name=contacts]:checked")
 }
 

@@ -32,7 +32,7 @@ func testPageRemoval(_ *testing.T, p *consoleProxy) {
 	w.has(0, ".panel .main") // no button is highlighted as the next step
 	w.hasOnScreen("[data-do=removal]")
 	w.click(removeEventButton)
-	w.click(moveBookings)
+	w.moveBookingsTo(clustersChoice)
 	w.shows("loses the seat")
 
 	w.doubleClick("[data-do=remove]")
@@ -78,16 +78,23 @@ func testPagePastRemoval(_ *testing.T, p *consoleProxy) {
 
 	w.click("Seminar, Sun 15 May, morning, 1 of 5 booked")
 	w.click(removeEventButton)
-	w.click(moveBookings)
+	w.moveBookingsTo(clustersChoice)
 	w.shows("→ Mon 15 May 2034, morning")
 
 	w.click("Seminar, Sat 14 May, morning, 2 of 5 booked, past")
 	w.click(removeEventButton)
-	w.has(3, "[name=fate]:not(:checked)")
+	w.has(4, "[name=fate]:not(:checked)") // a past event can also be archived
 	w.click(cancelBookings)
 	w.click("Remove event (move 0, cancel 2)")
 	w.click("Remove event with 2 bookings")
 	w.shows("0 bookings moved, 2 cancelled.")
+}
+
+// useShortID makes the form for a new event use the short ID of its date's morning.
+func (w *window) useShortID() {
+	w.t.Helper()
+	w.unfold(eventIDFold)
+	w.click("Use a short ID")
 }
 
 // testPageTakenSlot adds an event that exists, in a month that the calendar does not show.
@@ -96,6 +103,7 @@ func testPageTakenSlot(_ *testing.T, p *consoleProxy) {
 	w := p.open("TORM0001", desktopWidth)
 	w.click("Add an event")
 	w.fill("#date", "2033-06-20")
+	w.useShortID()
 
 	// A proxy's 404 page doesn't prove that the event is new.
 	const lookup = "GET /v1/events/seminar"
@@ -156,7 +164,7 @@ func testPageManyBookings(t *testing.T, p *consoleProxy) {
 		shown = append(shown, rows...)
 	}
 	for number := 1; number <= 450; number++ {
-		want = append(want, fmt.Sprintf("%d\nTORC%04[1]d\nloses the seat", number))
+		want = append(want, fmt.Sprintf("%d\nTORC%04[1]d\nticket %[1]d\nloses the seat", number))
 	}
 	if !slices.Equal(shown, want) {
 		t.Errorf("the pages show %q", shown)
@@ -202,7 +210,7 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 		w.hasOnScreen(".side h2")
 		w.auditView("event")
 		w.click(removeEventButton)
-		w.click(moveBookings)
+		w.moveBookingsTo(clustersChoice)
 		w.click("Remove event (move 250, cancel 0)")
 		w.hasOnScreen("[data-do=confirm]")
 		w.auditView("removal")
@@ -211,6 +219,7 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 
 		w.click("Add an event")
 		w.hasOnScreen("#date")
+		w.useShortID()
 		w.click("Add event")
 		w.hasOnScreen("[data-do=confirm]")
 		w.auditView("add")
@@ -218,8 +227,8 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 		w.click("TORM0001 manager")
 		w.shows("Try the console")
 		w.auditView("who")
-		w.click("Continue")    // as the default user, TORC0001
-		w.has(17*18, eventRow) // 15 to 31 May, with 9 events in each of two cities
+		w.click("Continue")  // as the default user, TORC0001
+		w.has(100, eventRow) // the first page
 		w.hasOnScreen(bookingCard)
 		w.hasOnScreen(".ask-line") // the filters
 		w.auditView("events")

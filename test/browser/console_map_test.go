@@ -21,7 +21,6 @@ func seatOnPage(place string) string {
 // stageDrawnTheatre puts the concert into the theatre.
 func (p *consoleProxy) stageDrawnTheatre() {
 	p.t.Helper()
-	p.upgradeCluster()
 	p.mustSend("TORM0002", http.MethodPut, "/v1/plans/TOR:theatre", theatre())
 	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "seatsPerCustomer": 6, "plan": "TOR:theatre",

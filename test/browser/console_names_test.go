@@ -14,29 +14,24 @@ import (
 	"dems/test/internal/harness"
 )
 
-// testPageSellsToLongName sells at feature level 9, where the guest's name is encoded in the customer ID, so the clerk
-// has to shorten a long one. The guest is still found at level 10, which stores names as contacts.
-func testPageSellsToLongName(_ *testing.T, p *consoleProxy) {
+// testPageBooksForLongName books as a shop, which stores no contacts. The guest's name is encoded in the customer ID, so
+// a long one has to be shortened. A manager finds the guest by that name.
+func testPageBooksForLongName(_ *testing.T, p *consoleProxy) {
 	const short = "Κ. Παπαδόπουλος"
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=9", "")
 	p.putEvent(concert, eventFields{"title": "Concert", "date": "2033-05-20", "capacity": 90})
-	w := p.open(clerk, desktopWidth)
-	w.clickOn(concertEntry)
-	w.click("Sell at the counter")
-	w.fill("#buyer", "Κωνσταντίνος Παπαδόπουλος")
-	w.clickOn("[data-key=sell] .main")
-	w.shows("“" + short + "”")
-	w.auditLayouts("name-long", "body")
-	p.expectWrites(0)
+	w := p.open("TORS:webshop", desktopWidth)
+	w.fill("#customer", "Κωνσταντίνος Παπαδόπουλος")
+	w.waitUntil(`customer.validationMessage.includes('“` + short + `”')`)
+	w.has(0, eventRow+" [data-do=book]")
 
-	w.fill("#buyer", short)
-	w.clickOn("[data-key=sell] .main")
+	w.fill("#customer", short)
+	w.clickOn(eventRow + " [data-do=book]")
+	w.clickOn(bookingCard + " [data-do=tickets]")
 	// The ticket shows the name, and not its encoding, in which most Greek letters begin with _q.
 	w.waitUntil(`((text) => text.includes('` + short + `') && !text.includes('_q'))(document.querySelector('.pass').innerText)`)
 	w.auditLayouts("name-ticket", "body")
 
-	p.upgradeCluster()
-	w.do(chromedp.Reload())
+	w = p.open(clerk, desktopWidth)
 	w.click("Find a guest")
 	w.shows("Enter part of a name")
 	w.fill("#guest", "Παπαδόπουλος")
@@ -78,7 +73,6 @@ func testPageReadsNamesBack(t *testing.T, p *consoleProxy) {
 // testPagePrintsGuestList checks that 38 seats with all columns fit on one sheet, which is as narrow as A4 (8.27
 // inches) and as short as US Letter (11 inches).
 func testPagePrintsGuestList(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.mustSend(clerk, http.MethodPut, "/v1/plans/TOR:main", `{"rows":[{"section":"Dress Circle","row":"AA","places":"1-40"}]}`)
 	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "plan": "TOR:main", "seatsPerCustomer": 20,

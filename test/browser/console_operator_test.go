@@ -124,6 +124,7 @@ func testPageReplay(t *testing.T, p *consoleProxy) {
 // testPageOperatorActions sends requests that have no idempotency key, so none may be retried.
 func testPageOperatorActions(_ *testing.T, p *consoleProxy) {
 	p.on("POST", answerHTML(http.StatusGatewayTimeout))
+	p.showIncidents()
 	w := p.open(noUser, desktopWidth)
 	w.shows("responses per second")
 	w.shows("None so far.")

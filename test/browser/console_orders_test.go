@@ -28,7 +28,6 @@ const (
 // stageOperaHouse adds events with several seats for a customer, and with categories.
 func (p *consoleProxy) stageOperaHouse() {
 	p.t.Helper()
-	p.upgradeCluster()
 
 	evening := func(title, date string, categories map[string]int) eventFields {
 		return eventFields{

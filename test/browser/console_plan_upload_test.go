@@ -3,7 +3,6 @@
 package browser
 
 import (
-	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,9 +11,8 @@ import (
 )
 
 // testPageUploadsPlans uploads seating plans that need a correction or a decision: a CSV file, and three JSON files in
-// the format of the ticket shop pretix. At feature level 4, a plan can't have a drawing yet.
+// the format of the ticket shop pretix.
 func testPageUploadsPlans(t *testing.T, p *consoleProxy) {
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=4", "")
 	w := p.open("TORM0001", desktopWidth)
 	upload := func(name, content string) {
 		path := filepath.Join(t.TempDir(), name)
@@ -36,7 +34,6 @@ func testPageUploadsPlans(t *testing.T, p *consoleProxy) {
 	upload("club.json", `{"name":"Club","zones":[{"name":"Pit","rows":[{"row_number":"1","seats":[
 		{"seat_number":"1-1","position":{"x":0,"y":0}},{"seat_number":"1-2","position":{"x":25,"y":0}}]}]}]}`)
 	w.shows(`The seat "1-2" is called 1.2.`)
-	w.shows("The drawing is left out")
 	w.click("Save 2 seats")
 	w.shows("Seating plan TOR:club saved.")
 

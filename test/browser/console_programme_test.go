@@ -89,7 +89,6 @@ func (c *pageTraffic) expectAnswersUpTo(what string, bytes int) {
 // an hour from 09:00 to 18:00. Capacities and bookings vary only to give the page different numbers to show.
 func (p *consoleProxy) stageConvention() {
 	p.t.Helper()
-	p.upgradeCluster()
 	p.mustSend("TORM0002", http.MethodPut, "/v1/types/talk", `{"label":"Talk"}`)
 
 	titles := []string{
@@ -176,7 +175,6 @@ func testPageConventionDay(t *testing.T, p *consoleProxy) {
 // testPageCrowdedMonth counts what a month of 5,000 events asks for. All of them would be more than a megabyte.
 func testPageCrowdedMonth(_ *testing.T, p *consoleProxy) {
 	const browse = `GET /v1/events\?city`
-	p.upgradeCluster()
 	for number := range 5000 {
 		p.putEvent(fmt.Sprintf("seminar/TOR:talk-%04d", number), eventFields{
 			"title": fmt.Sprintf("Talk %d", number), "capacity": 30, "date": fmt.Sprintf("2033-05-%02d", 1+number%25),
@@ -221,7 +219,6 @@ func testPageCrowdedMonth(_ *testing.T, p *consoleProxy) {
 // testPageLongGuestList counts what a guest list of 50,000 asks for. All of it would be some megabytes.
 func testPageLongGuestList(_ *testing.T, p *consoleProxy) {
 	const guests, stadium = `GET .*/bookings\?`, "seminar/TOR:stadium"
-	p.upgradeCluster()
 	p.putEvent(stadium, eventFields{"title": "Final", "date": "2033-05-20", "capacity": 50_000, "seatsPerCustomer": 100})
 	for number := range 500 {
 		p.bookOrder(fmt.Sprintf("TORC:club-%d", number), fmt.Sprintf("cart-%d", number), orderItem(stadium, 100, noCategory))

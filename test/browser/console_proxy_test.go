@@ -18,7 +18,6 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"dems/frontend"
 	"dems/frontend/rest"
 	"dems/test/fakecluster"
 )
@@ -46,20 +45,12 @@ const pageClock = `
 // proxyFault handles a request in place of the front end.
 type proxyFault func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler)
 
-// levelledCluster is a fake cluster that reports its feature level, as a real one does. The page offers only that
-// level's features.
-type levelledCluster struct{ *fakecluster.Cluster }
-
-func (c levelledCluster) Standing() frontend.Standing {
-	return frontend.Standing{Level: c.Status(context.Background()).Level, InTouch: true}
-}
-
 // consoleProxy stands between a browser and the front end of a fake cluster.
 type consoleProxy struct {
 	t        *testing.T
 	browser  context.Context
 	url      string
-	cluster  levelledCluster
+	cluster  *fakecluster.Cluster
 	frontEnd http.Handler
 	// now is the servers' time, or nil for the real one. It applies to every response, because each sets the page's clock.
 	now atomic.Pointer[time.Time]
@@ -75,8 +66,11 @@ func startConsoleProxy(t *testing.T, browser context.Context, config rest.Config
 	if err != nil {
 		t.Fatal(err)
 	}
+	return startProxyFor(t, browser, fake, config)
+}
 
-	cluster := levelledCluster{fake}
+// startProxyFor is like startConsoleProxy, but takes a cluster that may already have data.
+func startProxyFor(t *testing.T, browser context.Context, cluster *fakecluster.Cluster, config rest.Config) *consoleProxy {
 	p := &consoleProxy{t: t, browser: browser, cluster: cluster, frontEnd: rest.NewHandler(cluster, config)}
 	p.faults = map[string]proxyFault{
 		"GET /v1/trouble": answerWith(http.StatusOK, "application/json", "{}"), // one node of the fake is always down
@@ -305,10 +299,10 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"problems", testPageProblems},
 		{"replay", testPageReplay},
 		{"operator's actions", testPageOperatorActions},
+		{"upgrade", testPageOffersUpgrade},
 		{"changes of nodes", testPageChangesNodes},
 		{"changes of cities", testPageChangesCities},
 		{"count of members", testPageCountsMembers},
-		{"level 1", testPageAtLevel1},
 		{"waiting and offers", testPageWaitsForOffer},
 		{"search and sales", testPageSearch},
 		{"news", testPageNews},
@@ -329,10 +323,9 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"counter", testPageCounter},
 		{"guests", testPageGuests},
 		{"desk", testPageDesk},
-		{"desk at level 7", testPageDeskAtLevel7},
 		{"ended matinee", testPageEndedMatinee},
 		{"desk's rules", testPageDeskRules},
-		{"titles at level 2", testPageTitlesAtLevel2},
+		{"titles of targets", testPageRechecksTitles},
 		{"orders", testPageOrders},
 		{"visitor's order", testPageVisitorsOrder},
 		{"end of an order", testPageOrderEnds},
@@ -386,7 +379,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"contacts: editing", testPageEditsContact},
 		{"contacts: short name", testPageShortName},
 		{"contacts: long list", testPageNamesLongList},
-		{"long name", testPageSellsToLongName},
+		{"long name", testPageBooksForLongName},
 		{"names read back", testPageReadsNamesBack},
 		{"guarded names", testPageGuardsNames},
 		{"printed guest list", testPagePrintsGuestList},
@@ -445,5 +438,9 @@ func TestConsoleBehindProxy(t *testing.T) {
 	t.Run("token refresh", func(t *testing.T) {
 		t.Parallel()
 		testPageRefresh(t, browser)
+	})
+	t.Run("old changes", func(t *testing.T) {
+		t.Parallel()
+		testPageShowsOldChanges(t, browser)
 	})
 }

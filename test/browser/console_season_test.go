@@ -24,7 +24,6 @@ Breakfast,Games,2033-05-21,,08:00,09:00,5
 		t.Fatal(err)
 	}
 
-	p.upgradeCluster()
 	w := p.open("TORM0001", desktopWidth)
 	w.pressNamed("Import")
 	w.do(chromedp.SetUploadFiles(chromedp.CSS(".import [type=file]"), []string{file}))
@@ -50,7 +49,6 @@ Breakfast,Games,2033-05-21,,08:00,09:00,5
 // part of a name is known.
 func testPageDeadEnds(_ *testing.T, p *consoleProxy) {
 	const play = "seminar/TOR:play"
-	p.upgradeCluster()
 	p.putEvent(play, eventFields{
 		"title": "Play", "date": "2033-06-25", "capacity": 9, "seatsPerCustomer": 4, "categories": map[string]int{"box": 2},
 	})

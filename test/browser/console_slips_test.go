@@ -112,9 +112,8 @@ func testPageVisitorsMistakes(_ *testing.T, p *consoleProxy) {
 	w.shows("There are no matching events in July 2033.")
 }
 
-// testPageMovesGuests moves guests to a show that lacks a category. At level 3 that voids printed tickets.
+// testPageMovesGuests moves guests to a show that lacks a category.
 func testPageMovesGuests(t *testing.T, p *consoleProxy) {
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=3", "")
 	const title = "Tosca \u202eII" // U+202E reverses the text that follows it
 	for event, date := range map[string]string{opera: "2033-05-20", nextOpera: "2033-05-27"} {
 		p.putEvent(event, eventFields{"title": title, "date": date, "capacity": 9, "categories": map[string]int{"stalls": 7}})
@@ -128,19 +127,19 @@ func testPageMovesGuests(t *testing.T, p *consoleProxy) {
 	w.click(removeEventButton)
 	w.moveBookingsTo(nextOpera)
 	w.shows("1 booking cannot be moved: the other event does not have their seat category.")
-	w.shows("their printed ones stop working")
+	w.shows("Tickets for moved bookings stay valid, including printed ones.")
 	w.click("Remove event (move 1, cancel 1)")
 	w.clickOn("[data-do=confirm]")
 	w.shows("Guests to tell")
 	w.auditLayouts("refunds", "body")
 	w.captureDownloads()
 	w.click("Download (CSV)")
-	if file := w.nextDownload(); !strings.HasSuffix(file, "Cause\r\nTORC:bob,'-2,1 box,the other event does not have their seat category\r\n") {
+	if file := w.nextDownload(); !strings.HasSuffix(file, "Cause\r\nTORC:bob,'-2,1 box,2,the other event does not have their seat category\r\n") {
 		t.Errorf("the list is\n%s", file)
 	}
 
 	w.switchUser(visitor)
-	w.shows("Any that you printed or saved earlier are no longer valid.")
+	w.shows("Your tickets are still valid, including printed ones.")
 	// The title must be isolated in a <bdi>, so that it doesn't reverse the rest of the notice.
 	w.waitUntil(`[...document.querySelectorAll('.news li')].some((notice) => {
 	  const reversing = [...notice.childNodes].filter(({textContent}) => textContent.includes('\u202e'));

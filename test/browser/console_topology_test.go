@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"dems/cluster"
@@ -19,32 +20,59 @@ func (w *window) addNode(id string) {
 	w.click("Add the node")
 }
 
-// testPageChangesNodes upgrades the cluster, grows it to five nodes and shrinks it to one.
-func testPageChangesNodes(_ *testing.T, p *consoleProxy) {
+// testPageOffersUpgrade raises the feature level of a cluster whose nodes support a higher one. The fake cluster knows
+// no such level, so the proxy responds in its place.
+func testPageOffersUpgrade(_ *testing.T, p *consoleProxy) {
+	const next = int(cluster.MaxLevel) + 1
+	showLevels := func(level int, maxLevels ...int) {
+		var nodes []string
+		for i, maxLevel := range maxLevels {
+			nodes = append(nodes, fmt.Sprintf(`{"id":"n%d","suffrage":"voter","applied":40,"digest":"%s","maxLevel":%d,%s}`,
+				i+1, cluster.DigestOf([]byte("data")), maxLevel, healthyFields))
+		}
+		status := fmt.Sprintf(`{"leader":"n1","level":%d,"nodes":[%s]}`, level, strings.Join(nodes, ","))
+		p.on("GET /v1/cluster", answerWith(http.StatusOK, "application/json", status))
+	}
+	p.on(fmt.Sprintf(`POST /v1/cluster/upgrade\?to=%d$`, next), func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		showLevels(next, next, next, next)
+		answerWith(http.StatusOK, "application/json", "{}")(w, r, nil)
+	})
+
+	showLevels(next-1, next, next, next-1)
 	w := p.open(noUser, phoneWidth)
+	w.shows(fmt.Sprintf("Feature level %d", next-1))
+	w.lacks("An upgrade is available.")
+
+	showLevels(next-1, next, next, next)
 	w.shows("An upgrade is available.")
-	w.has(0, ".topology form")
 	w.auditView("upgrade")
-	w.click(fmt.Sprintf("Upgrade to level %d", cluster.MaxLevel))
-	w.shows("This cannot be undone. Servers older than")
+	w.click(fmt.Sprintf("Upgrade to level %d", next))
+	w.shows(fmt.Sprintf("This cannot be undone. Servers that do not support level %d", next))
 	w.hasOnScreen("[data-do=confirm]")
 	p.expectWrites(0)
 
 	w.click("Upgrade permanently")
-	w.shows(fmt.Sprintf("Feature level %d", cluster.MaxLevel))
-	w.shows(fmt.Sprintf("The level is raised to %d.", cluster.MaxLevel))
-	w.shows("by fe1") // the front end that the fake cluster names in its incidents
+	w.shows("Cluster upgraded.")
+	w.shows(fmt.Sprintf("Feature level %d", next))
 	w.lacks("An upgrade is available.")
+	p.expectWrites(1)
+}
+
+// testPageChangesNodes grows the cluster to five nodes and shrinks it to one.
+func testPageChangesNodes(_ *testing.T, p *consoleProxy) {
+	w := p.open(noUser, phoneWidth)
+	w.shows(fmt.Sprintf("The level is raised to %d.", cluster.MaxLevel))
 
 	w.addNode("N3") // the fake cluster has n1 to n3, and the page lowercases IDs
 	w.shows("The ID n3 is taken by the node at 127.0.0.1:7003.")
-	p.expectWrites(1) // only the upgrade
+	p.expectWrites(0)
 	for _, id := range []string{"n4", "n5"} {
 		w.addNode(id)
 		w.shows(id + " can now join the cluster.")
 		w.shows(id + ": It has joined, and votes.")
 	}
 	w.has(5, ".node")
+	w.shows("by fe1") // the front end that the fake cluster names in its incidents
 
 	w.click("Move n3")
 	w.fill("[data-submit=moveNode] input", "elsewhere")
@@ -74,7 +102,6 @@ func testPageChangesNodes(_ *testing.T, p *consoleProxy) {
 
 // testPageChangesCities adds a city whose name looks like HTML, and renames it. An open page also learns of new cities.
 func testPageChangesCities(_ *testing.T, p *consoleProxy) {
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade", "")
 	w := p.open(noUser, desktopWidth)
 	w.shows("TOR Toronto")
 

@@ -41,7 +41,6 @@ const (
 // stageSeason adds a theatre's programme.
 func (p *consoleProxy) stageSeason() {
 	p.t.Helper()
-	p.upgradeCluster()
 	p.mustSend("TORM0002", http.MethodPut, "/v1/types/play", `{"label":"Play"}`)
 
 	p.putEvent(lear, eventFields{
@@ -65,7 +64,6 @@ func (p *consoleProxy) stageSeason() {
 // stageTalks adds 200 talks a day from 24 May on: one an hour from 09:00, in each of 20 rooms. Room 1 has 30 seats.
 func (p *consoleProxy) stageTalks(talks int) {
 	p.t.Helper()
-	p.upgradeCluster()
 	for number := range talks {
 		hour := 9 + number%200/20
 		p.putEvent(fmt.Sprintf("conference/TOR:talk-%04d", number), eventFields{

@@ -71,7 +71,6 @@ func startVenue(t *testing.T, p *consoleProxy) *venue {
 	p.on("/", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		(*v.network.Load())(w, r, frontEnd)
 	})
-	p.upgradeCluster()
 	p.mustSend(noUser, http.MethodPut, "/v1/settings", `{"offlineDoors":true}`)
 	return v
 }

@@ -319,23 +319,28 @@ func testPageDoorUploads(t *testing.T, p *consoleProxy) {
 }
 
 // testPageDoorExpiredKeys uploads scans that were already applied, to a server that has forgotten their idempotency
-// keys. The door must not report its own check-in as a conflict. The first scan is at feature level 8, and the second
-// after an upgrade, because only from level 9 on does a scan carry its time (scannedAt).
+// keys. The door must not report its own check-in as a conflict. The first scan lacks its time (scannedAt), as those do
+// that a door has stored below feature level 9.
 func testPageDoorExpiredKeys(t *testing.T, p *consoleProxy) {
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=8", "")
 	p.putEvent(doorTonight, eventFields{"date": "2033-05-15", "capacity": 2, "seatsPerCustomer": 2})
 	codes := p.sellCodes(doorTonight, 2, noCategory)
 	w := p.openDoor(phoneWidth)
 
-	var log scanLog
-	for i, code := range codes {
-		p.on(doorCheckIns, log.recording(afterApplying(dropConnection)))
-		w.scan(code)
+	for i, hasTime := range []bool{false, true} {
+		p.on(doorCheckIns, dropConnection)
+		w.scan(codes[i])
 		w.click("Let in")
+		w.awaitStored(scansTable, `"state":"due"`)
+		if !hasTime {
+			w.dropScanTimes()
+		}
+
+		var log scanLog
+		p.on(doorCheckIns, log.recording(afterApplying(dropConnection)))
 		w.showsIn(".status", "1 scan waiting")
 		p.expectEventually(doorTonight, fmt.Sprintf(`"checkedIn":%d`, i+1))
-		if body := log.about(code)[0].body; strings.Contains(body, "scannedAt") != (i == 1) {
-			t.Errorf("at level %d, the door sends %s", 8+i, body)
+		if body := log.about(codes[i])[0].body; strings.Contains(body, "scannedAt") != hasTime {
+			t.Errorf("the door sends %s, want scannedAt: %t", body, hasTime)
 		}
 
 		p.on(doorCheckIns, func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
@@ -344,11 +349,26 @@ func testPageDoorExpiredKeys(t *testing.T, p *consoleProxy) {
 		})
 		w.awaitUploads()
 		w.has(0, ".attention")
-		if i == 0 {
-			p.upgradeCluster()
-			w.reloadDoor()
-		}
+		w.awaitNotStored(scansTable, `"state":"due"`)
 	}
+}
+
+// dropScanTimes removes scannedAt from the stored scans, and reloads the door. It edits them before the next page
+// starts, because the open one could store a scan again.
+func (w *window) dropScanTimes() {
+	w.t.Helper()
+	address := evaluate[string](w, `location.href`)
+	database := evaluate[string](w, `location.pathname`)
+	w.do(chromedp.Navigate(address[:strings.LastIndex(address, "/")] + "/livez"))
+	w.runScript(fmt.Sprintf(`history.replaceState(null, '', %q)`, database)) // inDoorTable finds the database by the path
+	awaitPromise[any](w, fmt.Sprintf(`%s(%q, (records) => Object.assign(records.openCursor(), {
+	  onsuccess: ({target: {result: cursor}}) => {
+	    delete cursor?.value.request.scannedAt;
+	    cursor?.update(cursor.value);
+	    cursor?.continue();
+	  },
+	}))`, inDoorTable, scansTable))
+	w.reloadDoor()
 }
 
 // awaitUploads waits until the door is online and has no waiting scan.

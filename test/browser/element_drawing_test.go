@@ -55,7 +55,6 @@ const openingWatch = `requestAnimationFrame(function look() {
 
 // openSquareHall opens a shop's page with a <dems-hall> element for the concert. Scripts reach the element as hall.
 func (p *consoleProxy) openSquareHall(side int32, width int64) *window {
-	p.upgradeCluster()
 	p.stageSquareHall(concert, side)
 	origin := p.serveShopPage(`<form><dems-hall id="hall" name="items" event="` + concert + `"></dems-hall></form>`)
 	p.serveAnonymously(rest.Config{PublicEvents: true, Origins: []string{origin}})

@@ -211,7 +211,6 @@ func TestEventPageBesideOthers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := startConsoleProxy(t, browser, rest.Config{})
-			p.upgradeCluster()
 			p.putEvent(full, eventFields{"title": "Full", "date": "2033-06-11", "capacity": 1})
 			p.putEvent(later, eventFields{"title": "Later", "date": "2033-06-12", "capacity": 9, "seatsPerCustomer": 2})
 			p.book("TORC:first", full)

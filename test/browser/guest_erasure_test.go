@@ -110,7 +110,6 @@ func TestManagerEndsCommitments(t *testing.T) {
 
 	start := func(t *testing.T) (p *consoleProxy, w *window, send func(method, path, body string) string) {
 		p = startConsoleProxy(t, browser, rest.Config{})
-		p.upgradeCluster()
 		send = func(method, path, body string) string { return p.mustSend(clerk, method, path, body) }
 		send(http.MethodPut, contact, `{"name":"Ann Lee","email":"ann@example.org","signIn":true}`)
 		giveCommitments(send, guest, "")

@@ -134,12 +134,12 @@ func TestNamesakesCanBeToldApart(t *testing.T) {
 	const (
 		choices     = "[data-do=useAccount]"
 		areDistinct = `new Set([...document.querySelectorAll('` + choices + `')].map((one) => one.innerText)).size === 3`
-		// onlyNames makes the server look like an older one.
-		onlyNames = `(() => {
+		// withoutFacts leaves the accounts nothing but their names to differ in.
+		withoutFacts = `(() => {
 		  const read = Response.prototype.json;
 		  Response.prototype.json = async function () {
 		    const body = await read.call(this);
-		    return {...body, accounts: body.accounts?.map(({customerID, name}) => ({customerID, name}))};
+		    return {...body, accounts: body.accounts?.map(({customerID, name}) => ({customerID, name, city: 'TOR'}))};
 		  };
 		})()`
 	)
@@ -158,7 +158,7 @@ func TestNamesakesCanBeToldApart(t *testing.T) {
 	w.auditGuestScreen("19-namesakes")
 
 	w.do(chromedp.Reload())
-	w.runScript(onlyNames)
+	w.runScript(withoutFacts)
 	w.submitField("#code", code)
 	w.waitUntil(areDistinct)
 	w.lacks("updated")

@@ -67,7 +67,6 @@ func TestManagerOfFreeEvent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := startConsoleProxy(t, browser, rest.Config{})
-			p.upgradeCluster()
 			p.putEvent(concert, eventFields{"title": "Concert", "date": "2033-05-20", "startTime": "19:30", "capacity": 20})
 			run(t, p)
 		})

@@ -18,7 +18,7 @@ const (
 // clustersChoice is the target of a removal that lets the cluster choose among later events.
 const clustersChoice = ""
 
-// moveBookingsTo selects where the bookings of an event that is being removed go. It needs feature level 3.
+// moveBookingsTo selects where the bookings of an event that is being removed go.
 func (w *window) moveBookingsTo(target string) {
 	w.t.Helper()
 	w.click(moveBookings)

@@ -108,7 +108,6 @@ func (w *window) expectPace(gap time.Duration, parts ...string) {
 
 // testCustomerWaitsCheaply leaves a programme of 100 events open, on a quiet cluster and during a sale.
 func testCustomerWaitsCheaply(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	show := func(number int) string { return fmt.Sprint("seminar/TOR:show-", number) }
 	for number := range 100 {
 		p.putEvent(show(number), eventFields{
@@ -145,7 +144,6 @@ func testCustomerWaitsCheaply(t *testing.T, p *consoleProxy) {
 // testIdleCustomerGetsOffer leaves a page untouched. After five minutes it is idle, and reads the programme only once a
 // minute. An offer from the waiting list must still appear within one pollInterval.
 func testIdleCustomerGetsOffer(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(fridaySeminar, eventFields{"capacity": 1, "offerSeconds": 3600})
 	p.book("TORC0001", fridaySeminar)
 	w := p.openInVirtualTime(visitor)
@@ -202,7 +200,6 @@ func testSalesOpenOnTime(t *testing.T, p *consoleProxy) {
 }
 
 func testOrderBacksOff(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(fridaySeminar, eventFields{"capacity": 1})
 	w := p.openInVirtualTime(visitor)
 	p.on("POST /v1/customers/", answerProblem(http.StatusTooManyRequests, "rate_limited"))
@@ -238,7 +235,6 @@ func testPollsBackOff(t *testing.T, p *consoleProxy) {
 
 // testMapDuringSale sells half of 20,000 seats at random, which is the map that compresses worst.
 func testMapDuringSale(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.mustSend("TORM0001", http.MethodPut, "/v1/plans/TOR:main", visit.Plan())
 	p.putEvent(concert, eventFields{"title": "Concert", "date": "2033-05-15", "plan": "TOR:main", "seatsPerCustomer": 100})
 	seats := rand.New(rand.NewPCG(1, 1)).Perm(visit.Seats)[:visit.Seats/2]

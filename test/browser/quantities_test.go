@@ -26,7 +26,6 @@ var (
 
 // stageTypedHall adds a concert with ticket types and 200 seats in one category.
 func (p *consoleProxy) stageTypedHall() {
-	p.upgradeCluster()
 	p.mustSend("TORM0001", http.MethodPut, "/v1/plans/TOR:main", `{"rows":[`+
 		`{"row":"A","places":"1-40"},{"row":"B","places":"1-40"},{"row":"C","places":"1-40"},{"row":"D","places":"1-40"},`+
 		`{"row":"E","places":"1-40"}]}`)
@@ -154,7 +153,6 @@ func testCounterSellsTheSummary(t *testing.T, p *consoleProxy) {
 // testPageNamesGuests shows names in place of the IDs that were made from them. "_mtn_ptf" is 王芳, with each code point
 // in base 36. The underscore in "john_doe" encodes nothing.
 func testPageNamesGuests(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(concert, eventFields{"title": "Concert", "date": "2033-05-15", "capacity": 9})
 	for _, customer := range []string{"TORC:_mtn_ptf", "TORC:walk-in-tgrs5dkn4s", "TORC:john_doe"} {
 		p.book(customer, concert)

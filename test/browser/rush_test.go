@@ -202,7 +202,6 @@ func testHeldOrderOutlastsFullServer(_ *testing.T, p *consoleProxy) {
 }
 
 func (p *consoleProxy) openWithHeldOrder() *window {
-	p.upgradeCluster()
 	p.putEvent(fridaySeminar, eventFields{"capacity": 1})
 	w := p.openWithAveragePauses(visitor)
 	w.clickOn(eventRow + " [data-do=collect]")
@@ -235,7 +234,6 @@ func testMergedHoldIsUnchanged(_ *testing.T, p *consoleProxy) {
 // testNewOrderAfterFailedPoll starts an order after a poll of the customer's bookings has failed. The page reads them
 // again first only if the change feed has reported a change to them.
 func testNewOrderAfterFailedPoll(_ *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(fridaySeminar, eventFields{"capacity": 9, "seatsPerCustomer": 1})
 	bystander := p.openWithAveragePauses("TORC:bystander")
 	p.book("TORC:rival", fridaySeminar)
@@ -257,7 +255,6 @@ func testNewOrderAfterFailedPoll(_ *testing.T, p *consoleProxy) {
 // testDoubtAfterFullServer loses a response just before the page would have stopped retrying. The retryPeriod must then
 // start again.
 func testDoubtAfterFullServer(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.addEvent(fridaySeminar, seatCounts{capacity: 5})
 	w := p.openWithAveragePauses(visitor)
 	p.on("POST", fullServer)
@@ -308,7 +305,6 @@ func testCheckSharesTimeout(t *testing.T, p *consoleProxy) {
 // testFirstTouchHoldsBack presses a key on an idle page. That refreshes it, except during a Retry-After, and from 2
 // minutes before sales open until 10 minutes after. The clock starts at 12:00, and sales open at 12:20.
 func testFirstTouchHoldsBack(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(fridaySeminar, eventFields{"capacity": 1, "opens": time.Date(2033, 5, 15, 12, 20, 0, 0, time.Local).Format(time.RFC3339)})
 	w := p.openWithAveragePauses(visitor)
 	for _, test := range []struct {

@@ -35,7 +35,6 @@ func (w *window) countType(ticketType, seats string) {
 
 // testPageSchoolClass sells tickets to a school class, changes the type of one, and checks the totals by type.
 func testPageSchoolClass(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 300, "seatsPerCustomer": 40,
 		"ticketTypes": []string{"Adult", "Child", "Student"},
@@ -89,7 +88,6 @@ func testPageSchoolClass(t *testing.T, p *consoleProxy) {
 // because they could not be added afterwards.
 func testPageOfferAsksForTypes(t *testing.T, p *consoleProxy) {
 	const seats = `{"eventType":"seminar","eventID":"TOR:concert","seats":3}`
-	p.upgradeCluster()
 	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 3, "seatsPerCustomer": 3,
 		"offerSeconds": 3600, "ticketTypes": []string{"Adult", "Child"},
@@ -194,7 +192,6 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 
 // testPageVisitorsTypes books types without a hall, adds a seat to them, and changes an order that has some.
 func testPageVisitorsTypes(t *testing.T, p *consoleProxy) {
-	p.upgradeCluster()
 	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 20, "seatsPerCustomer": 6,
 		"ticketTypes": []string{"Adult", "Child", "Student"},

@@ -91,7 +91,6 @@ func linesOfVisit(r visit.Recording) (lines []string) {
 // third, sales open after the fifth, and the order is done before the sixth. ticket selects what the page then shows.
 func recordVisit(p *consoleProxy, ticket string) (r visit.Recording) {
 	const sale = "seminar/TOR:sale"
-	p.upgradeCluster()
 	for _, put := range visit.Programme(time.Date(2033, 5, 15, 0, 0, 0, 0, time.UTC)) {
 		p.mustSend(visit.Manager, http.MethodPut, put.Path, put.Body)
 	}

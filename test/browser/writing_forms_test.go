@@ -35,7 +35,6 @@ const (
 // concerts returns a function that adds two concerts, sets the fields in more on the first, and runs the steps in then.
 func concerts(more eventFields, then ...func(*consoleProxy)) func(*consoleProxy) {
 	return func(p *consoleProxy) {
-		p.upgradeCluster()
 		for _, event := range []string{concert, otherConcert} {
 			p.putEvent(event, eventFields{"title": "Concert", "date": "2033-05-20", "capacity": 90, "seatsPerCustomer": 40})
 		}

@@ -1,17 +1,12 @@
 package conformance
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
-	"dems"
-	"dems/client"
 	"dems/cluster"
-	"dems/internal/wait"
-	"dems/node"
 	"dems/test/faultnet"
 	"dems/test/testcluster"
 )
@@ -31,35 +26,12 @@ func TestCluster(t *testing.T) {
 	c.WaitEqual()
 }
 
-// TestLevel2 runs the cases of event details, holds and waiting lists at every feature level that has them. It uses
-// three real nodes, because sales windows depend on their clocks.
-func TestLevel2(t *testing.T) {
-	for level := cluster.Level2; level <= cluster.MaxLevel; level++ {
-		t.Run(fmt.Sprint("at level ", level), func(t *testing.T) { runRaisedTo(t, level) })
-	}
-}
-
-// runRaisedTo starts a cluster one feature level lower, upgrades it to level, and runs the cases.
-func runRaisedTo(t *testing.T, level cluster.Level) {
-	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.Level = level - 1 }})
+// TestBoxOfficeCases runs the cases of event details, holds and waiting lists. It uses three real nodes, because sales
+// windows depend on their clocks.
+func TestBoxOfficeCases(t *testing.T) {
+	c := testcluster.Start(t, testcluster.Config{})
 	server := c.FrontEnd()
-
-	api, err := client.New(client.Config{
-		Endpoints: []string{server.URL}, RoundTripper: server.Client().Transport, Timeout: time.Minute,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	// The upgrade is blocked until every server has confirmed that it supports the level.
-	err = wait.While(t.Context(), dems.UpgradeBlocked, time.Minute, func() error {
-		_, err := api.UpgradeClusterTo(t.Context(), level)
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	RunLevel2(t, REST{BaseURL: server.URL, Client: server.Client()})
+	RunBoxOffice(t, REST{BaseURL: server.URL, Client: server.Client()})
 	c.WaitEqual()
 }
 

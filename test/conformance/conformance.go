@@ -20,7 +20,7 @@ import (
 	"dems"
 )
 
-//go:embed testdata/*.jsonl testdata/level2/*.jsonl
+//go:embed testdata/*.jsonl testdata/boxoffice/*.jsonl
 var files embed.FS
 
 // Case is a sequence of steps that starts without events.
@@ -63,7 +63,7 @@ type Answer struct {
 	Sequence uint64 // the log index that ordered the operation, where there is HTTP
 }
 
-// Cases returns every case that holds at all levels.
+// Cases returns the cases of the assignment's operations.
 func Cases() ([]Case, error) { return casesIn("testdata") }
 
 func casesIn(folder string) ([]Case, error) {
@@ -99,16 +99,16 @@ func decode(data []byte, into any) error {
 	return nil
 }
 
-// Run runs every case, each as a subtest, one after the other.
+// Run runs the cases of the assignment's operations, each as a subtest, one after the other.
 func Run(t *testing.T, target REST) {
 	t.Helper()
 	runFolder(t, target, "testdata")
 }
 
-// RunLevel2 is Run for the cases that need level 2.
-func RunLevel2(t *testing.T, target REST) {
+// RunBoxOffice is Run for the cases of event details, holds and waiting lists.
+func RunBoxOffice(t *testing.T, target REST) {
 	t.Helper()
-	runFolder(t, target, "testdata/level2")
+	runFolder(t, target, "testdata/boxoffice")
 }
 
 func runFolder(t *testing.T, target REST, folder string) {

@@ -25,39 +25,19 @@ func (c checkedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 	return response, errors.Join(err, c.cluster.Check())
 }
 
-// TestMachine runs the cases through the REST layer in front of one state machine, at every level.
+// TestMachine runs the cases through the REST layer in front of one state machine, at every level that serves clients.
 func TestMachine(t *testing.T) {
-	for level := cluster.Level1; level <= cluster.MaxLevel; level++ {
+	for level := cluster.Floor; level <= cluster.MaxLevel; level++ {
 		t.Run(fmt.Sprint("at level ", level), func(t *testing.T) {
-			nodes, frontEnd := startAt(t, level)
+			nodes, frontEnd := fakecluster.New(t)
+			if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
+				t.Fatal(err)
+			}
+
 			client := &http.Client{Transport: checkedTransport{fakecluster.PipesTo(t, frontEnd), nodes}}
 			Run(t, REST{BaseURL: frontEnd.URL + "/", Client: client})
 		})
 	}
-}
-
-// startAt starts a fake cluster at a feature level, and a front end for it.
-func startAt(t *testing.T, level cluster.Level) (*fakecluster.Cluster, *fakecluster.FrontEnd) {
-	nodes, err := fakecluster.NewCluster()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if level > cluster.Level1 {
-		if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
-			t.Fatal(err)
-		}
-	}
-
-	frontEnd, err := fakecluster.Start(nodes, "fe1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(frontEnd.Close)
-
-	if got := nodes.Status(t.Context()).Level; got != level {
-		t.Fatalf("level %d, want %d", got, level)
-	}
-	return nodes, frontEnd
 }
 
 // TestCases checks the cases themselves: each has a unique name, every step is well-formed, and the basic error codes

@@ -21,8 +21,6 @@ type Proxy struct {
 	FrontEnd http.Handler
 	// Dies says that the front end stays dead after the cut. Later requests get 502.
 	Dies bool
-	// Drop names headers that are left out, to stand for an older front end.
-	Drop []string
 
 	answer, place int // which answer is cut where, both from 1; 0: none is
 
@@ -129,7 +127,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	p.FrontEnd.ServeHTTP(whole, request)
 
 	maps.Copy(w.Header(), whole.Result().Header)
-	for _, name := range append([]string{"Content-Length", "Trailer"}, p.Drop...) {
+	for _, name := range []string{"Content-Length", "Trailer"} {
 		w.Header().Del(name)
 	}
 	w.WriteHeader(whole.Code)

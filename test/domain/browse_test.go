@@ -39,7 +39,7 @@ func TestParseBrowse(t *testing.T) {
 		{request: dems.Request{After: "/MTLE100519"}, problem: "after must be"},
 		{request: dems.Request{After: "7"}, problem: "after must be"},
 	} {
-		got, err := dems.DefaultCities().ParseBrowse(test.request)
+		got, err := (&dems.Catalogue{Cities: dems.DefaultCities()}).ParseBrowse(test.request)
 		if test.problem != "" {
 			if _, coded := errors.AsType[*dems.Error](err); !coded || !strings.Contains(err.Error(), test.problem) {
 				t.Errorf("%+v: %v, want %q", test.request, err, test.problem)

@@ -29,7 +29,7 @@ func TestRevisedEventShowsItsCapacity(t *testing.T) {
 // bits. Only the start, "0", may lack the dot.
 func TestPositions(t *testing.T) {
 	for text, want := range map[string]dems.Position{
-		"0": {}, "0.0": {}, "812.0": {Index: 812}, " 812.17\n": {Index: 812, Place: 17},
+		"0": {}, "0.0": {}, "812.0": {Index: 812}, " 812.17\n": {Index: 812, Offset: 17},
 	} {
 		got, ok := dems.ParsePosition(text)
 		again, _ := dems.ParsePosition(got.String())
@@ -44,7 +44,7 @@ func TestPositions(t *testing.T) {
 		}
 	}
 
-	if (dems.Position{Index: 9, Place: 10}).Compare(dems.Position{Index: 9, Place: 9}) <= 0 {
+	if (dems.Position{Index: 9, Offset: 10}).Compare(dems.Position{Index: 9, Offset: 9}) <= 0 {
 		t.Error("9.10 does not follow 9.9")
 	}
 }

@@ -33,7 +33,7 @@ func TestEveryOperationIsDescribed(t *testing.T) {
 		d := op.Describe()
 		parsed, _ := dems.ParseOp(d.Name)
 		route := d.Method + " " + variable.ReplaceAllString(d.Path, "{}")
-		inPath := op.Places().Path
+		inPath := op.Locations().Path
 		needsLookup := d.Effect != dems.Reads && d.Effect != dems.Changes && op != dems.PutPlan // no operation reads plans
 		namesCity := d.Parameters.Has(dems.ParamEventID) || d.Parameters.Has(dems.ParamPlanID)
 
@@ -97,7 +97,7 @@ func TestEveryParameterIsCarried(t *testing.T) {
 			}
 
 			path = strings.Replace(path, "{"+p.String()+"}", want, 1)
-			if op.Places().Query.Has(p) {
+			if op.Locations().Query.Has(p) {
 				query.Set(p.String(), want)
 			}
 		}

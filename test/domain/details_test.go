@@ -113,15 +113,17 @@ func TestPatchKeepsSetsAndClears(t *testing.T) {
 	}
 
 	all := command.Patch.Apply(dems.Details{})
-	if diff := cmp.Diff(command.Patch.Details, all); diff != "" || all.Fields() != dems.DetailParameters {
+	if diff := cmp.Diff(command.Patch.Details, all); diff != "" {
 		t.Fatalf("a patch of all fields: %s", diff)
 	}
 
 	for p := range dems.DetailParameters.All() {
 		patch := dems.NewPatch(dems.Details{}, p)
 		left := patch.Apply(all)
-		if left.Fields().With(p) != dems.DetailParameters || left.Fields().Has(p) {
-			t.Errorf("clearing %s leaves %+v", p, left)
+		for other := range dems.DetailParameters.All() {
+			if !all.Has(other) || left.Has(other) != (other != p) {
+				t.Errorf("clearing %s in %+v leaves %+v", p, all, left)
+			}
 		}
 
 		members := (&dems.Command{Patch: patch}).AppendMembers(nil, dems.DetailParameters.With(dems.ParamCapacity))

@@ -123,11 +123,3 @@ func TestErrorsIsMatchesCodes(t *testing.T) {
 		t.Error("errors.Is does not tell codes apart")
 	}
 }
-
-// Released clients compare the detail with this sentence to recognise a front end that lacks a route.
-func TestAdviceOfNotFoundIsAsReleased(t *testing.T) {
-	const released = "Nothing is served under this address; /openapi.json lists what is."
-	if got := dems.NotFound.Advice(); got != released {
-		t.Errorf("the advice is %q, and released clients expect %q", got, released)
-	}
-}

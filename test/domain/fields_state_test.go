@@ -13,7 +13,6 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cluster"
 	"dems/frontend"
 	"dems/test/draw"
 	"dems/test/fakecluster"
@@ -70,9 +69,6 @@ func TestEveryFieldOfTheStateIsSavedAndExported(t *testing.T) {
 // sellEverything returns a state in which every field is set in some record, and the reads that return those records.
 func sellEverything(t *testing.T) (state *fakecluster.Cluster, reads []dems.Command) {
 	state, err := fakecluster.NewCluster()
-	if err == nil {
-		_, err = state.Change(t.Context(), cluster.Change{Kind: cluster.Raise}) // to the highest feature level
-	}
 	if err != nil {
 		t.Fatal(err)
 	}

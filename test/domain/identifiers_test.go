@@ -180,9 +180,6 @@ func TestOrder(t *testing.T) {
 		if rapid.Bool().Draw(t, "same slot") {
 			b.ID.Slot = a.ID.Slot
 		}
-		if back := dems.EventKeyFromOrder(a.Order()); back != a {
-			t.Fatalf("%v comes back as %v", a, back)
-		}
 		if got, want := a.Compare(b), chronological(a, b); got != want {
 			t.Fatalf("%v compared with %v: %d, want %d", a, b, got, want)
 		}
@@ -219,9 +216,6 @@ func TestChronologicalOrder(t *testing.T) {
 func TestUserOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := draw.ShortUser(t, dems.Manager, dems.Customer), draw.ShortUser(t, dems.Manager, dems.Customer)
-		if back := dems.UserIDFromOrder(a.Order()); back != a {
-			t.Fatalf("%v comes back as %v", a, back)
-		}
 		if got, want := cmp.Compare(a.Order(), b.Order()), strings.Compare(a.String(), b.String()); got != want {
 			t.Fatalf("%v compared with %v: %d, want %d", a, b, got, want)
 		}

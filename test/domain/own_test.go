@@ -143,37 +143,45 @@ func TestCursorsKeepTheOrder(t *testing.T) {
 			t.Fatalf("%s compared with %s: %d, want %d", a.Cursor(), b.Cursor(), got, want)
 		}
 
-		browse, err := draw.Cities.ParseBrowse(dems.Request{After: a.Cursor().String()})
+		browse, err := draw.Catalogue.ParseBrowse(dems.Request{After: a.Cursor().String()})
 		if err != nil || browse.After != a.Cursor() {
 			t.Fatalf("%s is read as %s, %v", a.Cursor(), browse.After, err)
 		}
 	})
 }
 
-// The last day is the endDate, if there is one. Otherwise an event that ends after midnight lasts until the next day,
-// but only if it has a custom ID.
+// The last day is the one that contains the event's last minute, with either kind of ID.
 func TestLastDay(t *testing.T) {
 	day := func(text string) dems.Date {
 		date, _ := dems.ParseDate(text)
 		return date
 	}
 
-	for _, test := range []struct{ id, date, endDate, start, end, want string }{
-		{id: "TOR:a", date: "2031-12-31", start: "22:00", end: "02:00", want: "2032-01-01"},
-		{id: "TOR:a", date: "2031-12-31", start: "22:00", end: "00:00", want: "2031-12-31"},
-		{id: "TOR:a", date: "2031-12-31", end: "02:00", want: "2031-12-31"},
-		{id: "TOR:a", date: "2031-12-30", endDate: "2031-12-31", start: "22:00", end: "02:00", want: "2031-12-31"},
-		{id: "TOR:a", date: "2099-12-31", start: "22:00", end: "02:00", want: "2099-12-31"}, // there is no later date
-		{id: "TORE311231", start: "22:00", end: "02:00", want: "2031-12-31"},
-		{id: "TORE311231", endDate: "2032-01-05", want: "2032-01-05"},
+	for _, test := range []struct{ id, date, endDate, start, end, wantEnd, wantLastDay string }{
+		{"TOR:a", "2031-12-31", "", "22:00", "02:00", "2032-01-01 02:00", "2032-01-01"},
+		{"TOR:a", "2031-12-31", "", "22:00", "00:00", "2032-01-01 00:00", "2031-12-31"},
+		{"TOR:a", "2031-12-31", "", "10:00", "10:00", "2032-01-01 10:00", "2032-01-01"},
+		{"TOR:a", "2031-12-31", "", "", "02:00", "2032-01-01 00:00", "2031-12-31"},
+		{"TOR:a", "2031-12-31", "2031-12-31", "22:00", "02:00", "2032-01-01 02:00", "2032-01-01"},
+		{"TOR:a", "2031-12-30", "2031-12-31", "22:00", "02:00", "2031-12-31 02:00", "2031-12-31"},
+		{"TOR:a", "2031-12-30", "2031-12-31", "22:00", "00:00", "2031-12-31 00:00", "2031-12-30"},
+		{"TORE311231", "", "", "22:00", "02:00", "2032-01-01 02:00", "2032-01-01"},
+		{"TORE311231", "", "2032-01-05", "", "", "2032-01-06 00:00", "2032-01-05"},
 	} {
 		id, _ := dems.ParseEventID(test.id)
 		details := dems.Details{Date: day(test.date), EndDate: day(test.endDate)}
 		details.StartTime, _ = dems.ParseTimeOfDay(test.start)
 		details.EndTime, _ = dems.ParseTimeOfDay(test.end)
+		event := dems.EventView{Key: dems.EventKey{Type: dems.Seminar, ID: id}, Details: &details}
 
-		if got := dems.LastDayOf(id, &details); got != day(test.want) {
-			t.Errorf("%+v ends on %s", test, got)
+		end := dems.LocalEndOf(id, &details).Format("2006-01-02 15:04")
+		if end != test.wantEnd || event.LastDay() != day(test.wantLastDay) {
+			t.Errorf("%+v: the end is %s and the last day %s", test, end, event.LastDay())
+		}
+
+		lastDay, _ := time.Parse(time.DateOnly, test.wantLastDay)
+		if overAt := lastDay.Add(36 * time.Hour); event.IsOver(overAt.Add(-time.Millisecond)) || !event.IsOver(overAt) {
+			t.Errorf("%+v: the event does not become over at %s", test, overAt)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func (c *Cluster) Incidents(_ context.Context, from uint64) ([]cluster.Incident,
 	return c.machine.Incidents(from), c.failureLocked()
 }
 
-// Replace implements frontend.Cluster. Every later Status advances the replacement by one step.
+// Replace implements rest.Cluster. Every later Status advances the replacement by one step.
 func (c *Cluster) Replace(_ context.Context, id cluster.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -61,14 +61,14 @@ func (c *Cluster) Replace(_ context.Context, id cluster.NodeID) error {
 	return err
 }
 
-// Revocations implements frontend.Cluster.
+// Revocations implements rest.Cluster.
 func (c *Cluster) Revocations(context.Context) ([]cluster.Revocation, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.machine.Revocations(), c.failureLocked()
 }
 
-// Revoke implements frontend.Cluster.
+// Revoke implements rest.Cluster.
 func (c *Cluster) Revoke(_ context.Context, revocation cluster.Revocation) (sequence uint64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -108,8 +108,27 @@ func (c *Cluster) memberStatusLocked(id cluster.NodeID) (cluster.MemberStatus, e
 	return cluster.MemberStatus{}, dems.Errorf(dems.NotFound, "There is no node %s.", id)
 }
 
-// Status implements frontend.Cluster. Each call advances every replacement and change by one step.
+// Observe implements rest.Cluster. The status shows what any of the front ends observes, as problems of the whole cluster.
+func (c *Cluster) Observe(observer func(canWrite bool) []cluster.Problem) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.observers = append(c.observers, observer)
+}
+
+// Status implements rest.Cluster. Each call advances every replacement and change by one step.
 func (c *Cluster) Status(context.Context) cluster.Status {
+	c.mu.Lock()
+	observers := c.observers
+	c.mu.Unlock()
+
+	status := c.statusOfNodes()
+	for _, observer := range observers {
+		status.Problems = cluster.NewProblems(append(status.Problems.All(), observer(true)...)...)
+	}
+	return status
+}
+
+func (c *Cluster) statusOfNodes() cluster.Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	members := c.machine.Members()

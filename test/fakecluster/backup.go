@@ -5,12 +5,14 @@ import (
 	"context"
 	"io"
 
+	"dems"
 	"dems/backup"
 	"dems/frontend"
 	"dems/fsm"
+	"dems/internal/stored/logfile"
 )
 
-// Backup implements frontend.Cluster. The backup has the state and the city logs of the cluster,
+// Backup implements rest.Cluster. The backup has the state and the city logs of the cluster,
 // and no votes.
 func (c *Cluster) Backup(_ context.Context, begin func(frontend.Backup) (io.Writer, error)) error {
 	c.mu.Lock()
@@ -44,10 +46,10 @@ func (c *Cluster) Backup(_ context.Context, begin func(frontend.Backup) (io.Writ
 	return w.Close()
 }
 
-// BackupState implements frontend.StateSaver.
+// BackupState implements rest.Cluster.
 func (c *Cluster) BackupState(_ context.Context, begin func(frontend.Backup) (io.Writer, error)) error {
 	c.mu.Lock()
-	snapshot, err := c.machine.Snapshot(), c.feedFailureLocked()
+	snapshot, err := c.machine.Snapshot(), c.failureLocked()
 	c.mu.Unlock()
 	if err != nil {
 		return err
@@ -58,6 +60,11 @@ func (c *Cluster) BackupState(_ context.Context, begin func(frontend.Backup) (io
 		return err
 	}
 	return w.Close()
+}
+
+// ReadLog implements rest.Cluster. It always fails, because there is no Raft log.
+func (c *Cluster) ReadLog(context.Context, uint64) (*logfile.Confirmed, error) {
+	return nil, dems.Errorf(dems.Unavailable, "The fake cluster has no Raft log.")
 }
 
 // writeState begins a backup.

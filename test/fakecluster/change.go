@@ -7,10 +7,9 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/feature"
 )
 
-// Change implements frontend.Changer. It does not judge whether a change is safe; Fail refuses one.
+// Change implements rest.Cluster. It does not judge whether a change is safe; Fail refuses one.
 // Every later Status advances an addition or a removal by one step.
 func (c *Cluster) Change(_ context.Context, change cluster.Change) (cluster.Changed, error) {
 	c.mu.Lock()
@@ -52,20 +51,16 @@ func (c *Cluster) Change(_ context.Context, change cluster.Change) (cluster.Chan
 	return cluster.Changed{Index: c.machine.Index(), Created: isNewNode || isNewCity}, nil
 }
 
-// FreshCities implements frontend.Changer.
+// FreshCities implements rest.Cluster.
 func (c *Cluster) FreshCities(ctx context.Context) (dems.Cities, error) {
 	cities, _ := c.Cities(ctx)
 	return cities, nil
 }
 
-// Catalogue implements frontend.Cataloguer. Front ends also call it on their own, so Fail does not apply to it.
+// Catalogue implements rest.Cluster. Front ends also call it on their own, so Fail does not apply to it.
 func (c *Cluster) Catalogue(context.Context) (dems.Catalogue, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !feature.Has(c.machine.Level(), feature.Catalogue) {
-		return dems.Catalogue{}, &dems.Error{Code: dems.UpgradeRequired}
-	}
-
 	return cluster.DecodeCatalogue(c.machine.Query(&cluster.Query{Kind: cluster.CatalogueQuery}).Result)
 }
 

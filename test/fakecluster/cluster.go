@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,7 +21,6 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/fsm"
-	"dems/internal/feature"
 )
 
 // session is the session of all commands. It is the first one that is opened.
@@ -30,25 +30,37 @@ const session = 1
 // a second after the one before.
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// Cluster is one state machine. It implements frontend.Cluster and is safe for concurrent use.
+// Cluster is one state machine. It implements rest.Cluster and is safe for concurrent use.
 // Several front ends may share it. It has many methods because the interface does.
 type Cluster struct {
 	mu        sync.Mutex
 	machine   *fsm.Machine
 	leader    cluster.NodeID
-	records   map[dems.City][][]byte
-	segments  map[uint64][]byte // the facts of each sealed segment of the history, by its number
+	records   map[dems.City][][]byte // the city logs of level 1
+	segments  map[uint64][]byte      // the facts of each sealed segment of the history, by its number
 	decoded   decodedHistory
 	failing   []dems.Code     // the codes of the next answers
 	applied   int             // mutating commands that reached the state machine, replays included
 	waiting   []chan struct{} // closed when the next one has been applied
 	faults    map[cluster.NodeID]cluster.Fault
 	problems  map[cluster.NodeID][]cluster.Problem
-	incidents int // number of reports
+	incidents int                                     // number of reports
+	observers []func(canWrite bool) []cluster.Problem // one for each front end
 }
 
-// NewCluster returns a cluster with the default cities and the nodes n1, n2 and n3 registered.
+// NewCluster returns a cluster at the floor, with the default cities and the nodes n1, n2 and n3 registered.
 func NewCluster() (*Cluster, error) {
+	c, err := NewAtLevel1()
+	if err != nil {
+		return nil, err
+	}
+	_, err = c.Change(context.Background(), cluster.Change{Kind: cluster.Raise, Level: cluster.Floor})
+	return c, err
+}
+
+// NewAtLevel1 is like NewCluster, for tests that need a history with old changes. Such a test writes them with Do, and
+// raises the level with Change, up to the floor before it sends requests to a front end.
+func NewAtLevel1() (*Cluster, error) {
 	c := &Cluster{
 		machine: fsm.New(dems.DefaultCities()), leader: "n1", records: make(map[dems.City][][]byte),
 		segments: make(map[uint64][]byte),
@@ -157,9 +169,9 @@ func (c *Cluster) failureLocked() error {
 	return &dems.Error{Code: code}
 }
 
-// requireLocked refuses what needs own IDs or types below their level, as a real front end does.
+// requireLocked rejects a request that needs a higher feature level than the cluster has.
 func (c *Cluster) requireLocked(needed cluster.Level) error {
-	if feature.Has(needed, feature.Catalogue) && needed > c.machine.Level() {
+	if needed > c.machine.Level() {
 		return &dems.Error{Code: dems.UpgradeRequired}
 	}
 	return nil
@@ -190,6 +202,16 @@ func (c *Cluster) Check() error {
 	}
 	return c.machine.CheckInvariants()
 }
+
+// Standing implements rest.Cluster.
+func (c *Cluster) Standing() frontend.Standing {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return frontend.Standing{Level: c.machine.Level(), InTouch: true}
+}
+
+// LogIndex implements rest.Cluster. It never advances, so the load limits never take the cluster for busy.
+func (c *Cluster) LogIndex() uint64 { return 0 }
 
 func (c *Cluster) Cities(context.Context) (dems.Cities, bool) {
 	c.mu.Lock()
@@ -233,6 +255,20 @@ func (c *Cluster) Read(_ context.Context, command dems.Command) (frontend.Reply,
 	return c.replyLocked(answer.Result)
 }
 
+// DoSome implements rest.Cluster. It executes only the first command.
+func (c *Cluster) DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error) {
+	do := c.Read
+	if commands[0].Op.Mutates() {
+		do = c.Do
+	}
+
+	reply, err := do(ctx, commands[0])
+	if err != nil {
+		return frontend.Replies{}, err
+	}
+	return frontend.Replies{Results: []dems.Result{reply.Result}, Sequence: reply.Sequence, Agreeing: reply.Agreeing, Asked: reply.Asked}, nil
+}
+
 func (c *Cluster) replyLocked(encoded []byte) (frontend.Reply, error) {
 	results, err := cluster.DecodeResults(encoded)
 	if err != nil || len(results) != 1 {
@@ -242,7 +278,7 @@ func (c *Cluster) replyLocked(encoded []byte) (frontend.Reply, error) {
 	return frontend.Reply{Result: results[0], Sequence: sequence, Agreeing: 3, Asked: 3}, nil
 }
 
-// Peek is frontend.Core.Peek. It uses up none of the failures of Fail.
+// Peek implements rest.Cluster. It uses up none of the failures of Fail.
 func (c *Cluster) Peek(_ context.Context, command dems.Command) (dems.Result, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -252,7 +288,7 @@ func (c *Cluster) Peek(_ context.Context, command dems.Command) (dems.Result, er
 	return reply.Result, err
 }
 
-// ReadSchedule is frontend.Core.ReadSchedule.
+// ReadSchedule implements rest.Cluster.
 func (c *Cluster) ReadSchedule(
 	_ context.Context, command dems.Command, after dems.EventKey, limit int,
 ) (frontend.Reply, error) {
@@ -266,7 +302,7 @@ func (c *Cluster) ReadSchedule(
 	return c.replyLocked(c.machine.Query(&query).Result)
 }
 
-// Browse implements frontend.Cluster.
+// Browse implements rest.Cluster.
 func (c *Cluster) Browse(_ context.Context, browse dems.Browse) (frontend.Reply, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -274,7 +310,6 @@ func (c *Cluster) Browse(_ context.Context, browse dems.Browse) (frontend.Reply,
 		return frontend.Reply{}, err
 	}
 
-	browse.ShortOnly = browse.ShortOnly && feature.Has(c.machine.Level(), feature.Catalogue)
 	if err := c.requireLocked(cluster.Level(browse.Level())); err != nil {
 		return frontend.Reply{}, err
 	}
@@ -288,7 +323,7 @@ func (c *Cluster) Registry(context.Context) (cluster.Registry, error) {
 	return c.machine.Registry(), c.failureLocked()
 }
 
-// Transfer implements frontend.Cluster. It transfers leadership to n2 if to is empty.
+// Transfer implements rest.Cluster. It transfers leadership to n2 if to is empty.
 func (c *Cluster) Transfer(_ context.Context, to cluster.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -309,16 +344,28 @@ const pageRecords = 2
 func (c *Cluster) CityLog(_ context.Context, city dems.City, first uint64) (cluster.CityLogPage, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err := c.failureLocked()
-	all := c.records[city]
+	if err := c.failureLocked(); err != nil {
+		return cluster.CityLogPage{}, err
+	}
+
+	all := slices.Clone(c.records[city])
+	for fact, err := range cluster.Facts(c.factsLocked()) {
+		if err != nil {
+			return cluster.CityLogPage{}, err
+		}
+		if fact.InCity(city) {
+			all = append(all, cluster.AppendCityRecord(nil, fact))
+		}
+	}
+
 	page := cluster.CityLogPage{First: first, Total: uint64(len(all))}
 	for number := first; number < min(first+pageRecords, page.Total); number++ {
 		page.Records = append(page.Records, all[number]...)
 	}
-	return page, err
+	return page, nil
 }
 
-// Votes implements frontend.Cluster. There are none.
+// Votes implements rest.Cluster. There are none.
 func (c *Cluster) Votes(ctx context.Context, _ func(frontend.Votes) error) error {
 	<-ctx.Done()
 	return nil

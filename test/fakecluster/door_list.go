@@ -8,7 +8,7 @@ import (
 	"dems/frontend"
 )
 
-// DoorList is frontend.Core.DoorList.
+// DoorList implements rest.Cluster.
 func (c *Cluster) DoorList(_ context.Context, event dems.EventKey) (cluster.DoorList, frontend.Reply, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

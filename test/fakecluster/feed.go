@@ -16,9 +16,7 @@ import (
 // pollInterval is how often a request that waits for a change looks for one.
 const pollInterval = 10 * time.Millisecond
 
-var _ frontend.Feed = (*Cluster)(nil)
-
-// Changes implements frontend.Feed, after a raise. It decodes the whole history after each change, so it suits only
+// Changes implements rest.Cluster. It decodes the whole history after each change, so it suits only
 // a few thousand operations.
 func (c *Cluster) Changes(ctx context.Context, query frontend.ChangesQuery) (frontend.ChangePage, error) {
 	deadline := time.Now().Add(query.Wait)
@@ -39,17 +37,12 @@ func (c *Cluster) page(query *frontend.ChangesQuery) (frontend.ChangePage, error
 
 	history, page := c.machine.History(), frontend.ChangePage{Cluster: c.machine.Topology().Cluster}
 	if !query.Continues {
-		if err := c.feedFailureLocked(); err != nil {
+		if err := c.failureLocked(); err != nil {
 			return page, err
 		}
 	}
 
-	var facts []byte
-	for _, segment := range history.Sealed {
-		facts = append(facts, c.segments[segment.Number]...)
-	}
-
-	all, err := c.decoded.changesOf(append(facts, history.Tail...))
+	all, err := c.decoded.changesOf(c.factsLocked())
 	if err != nil {
 		return page, dems.Errorf(dems.Internal, "The fake cluster cannot read its facts: %v.", err)
 	}
@@ -61,6 +54,16 @@ func (c *Cluster) page(query *frontend.ChangesQuery) (frontend.ChangePage, error
 
 	fill(&page, query, all)
 	return page, nil
+}
+
+// factsLocked returns the encoded facts of the whole history.
+func (c *Cluster) factsLocked() []byte {
+	history := c.machine.History()
+	var facts []byte
+	for _, segment := range history.Sealed {
+		facts = append(facts, c.segments[segment.Number]...)
+	}
+	return append(facts, history.Tail...)
 }
 
 // decodedHistory keeps the changes of the latest page, because pollers ask for the same ones again and again.
@@ -133,12 +136,12 @@ func fill(page *frontend.ChangePage, query *frontend.ChangesQuery, all []dems.Ch
 	}
 }
 
-// Export implements frontend.Feed, after a raise.
+// Export implements rest.Cluster.
 func (c *Cluster) Export(_ context.Context, city dems.City, begin func(frontend.Export) (io.Writer, error)) error {
 	c.mu.Lock()
 	picture := c.machine.Picture()
 	id := c.machine.Topology().Cluster
-	err := c.feedFailureLocked()
+	err := c.failureLocked()
 	c.mu.Unlock()
 	if err != nil {
 		return err
@@ -158,15 +161,4 @@ func (c *Cluster) Export(_ context.Context, city dems.City, begin func(frontend.
 
 	_, err = to.Write(lines)
 	return err
-}
-
-// feedFailureLocked returns the failure that Fail has set, or UpgradeRequired at level 1.
-func (c *Cluster) feedFailureLocked() error {
-	if err := c.failureLocked(); err != nil {
-		return err
-	}
-	if c.machine.Level() == cluster.Level1 {
-		return &dems.Error{Code: dems.UpgradeRequired}
-	}
-	return nil
 }

@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"testing"
 
-	"dems/frontend"
 	"dems/frontend/rest"
 )
 
@@ -66,27 +65,7 @@ func New(t testing.TB) (*Cluster, *FrontEnd) {
 
 // Start starts a front end of a cluster on a port of this machine, and registers it. Close ends it.
 func Start(cluster *Cluster, id string) (*FrontEnd, error) {
-	return startServing(cluster, cluster, id)
-}
-
-// StartWithLevel is like Start, but the front end knows the cluster's feature level, and shows it in the registry.
-func StartWithLevel(cluster *Cluster, id string) (*FrontEnd, error) {
-	return startServing(cluster, levelled{cluster}, id)
-}
-
-// WithLevel returns c for a front end that knows the feature level.
-func (c *Cluster) WithLevel() frontend.Cluster { return levelled{c} }
-
-type levelled struct{ *Cluster }
-
-func (c levelled) Standing() frontend.Standing {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return frontend.Standing{Level: c.machine.Level(), InTouch: true}
-}
-
-func startServing(cluster *Cluster, served frontend.Cluster, id string) (*FrontEnd, error) {
-	f := &FrontEnd{handler: rest.NewHandler(served, rest.Config{EnableFaults: true})}
+	f := &FrontEnd{handler: rest.NewHandler(cluster, rest.Config{EnableFaults: true})}
 	f.server = httptest.NewServer(f)
 	f.URL = f.server.URL
 	return f, cluster.register(id, f.URL)

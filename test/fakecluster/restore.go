@@ -7,7 +7,7 @@ import (
 )
 
 // Restore makes the cluster continue as if it had been restored from a backup of this moment. It keeps its ID, which a real
-// cluster does not. The cluster must be at level 3 or higher, and must have no front end yet.
+// cluster does not. The cluster must have no front end yet.
 func (c *Cluster) Restore() error {
 	c.mu.Lock()
 	topology := c.machine.Topology()

@@ -6,7 +6,7 @@ import (
 	"dems/cluster"
 )
 
-// EndDue ends the holds and sales that are due by now, as a leader does by itself. It needs level 2.
+// EndDue ends the holds and sales that are due by now, as a leader does by itself.
 func (c *Cluster) EndDue() error { return c.EndDueAt(time.Now()) }
 
 // EndDueAt is EndDue for a test that chooses the times of its commands.

@@ -37,7 +37,12 @@ func TestBugByTheManual(t *testing.T) {
 	for bug, cause := range map[string]string{"panic": "panics", "hang": "hangs", "overflow": "crashes the process"} {
 		t.Run(bug, func(t *testing.T) {
 			withOneAndThreeNodes(t, func(t *testing.T, size int) {
-				c := startWithSharedBugs(t, size)
+				// The nodes would reject an order that panics or hangs, but cannot reject one that overflows the stack.
+				var environment []string
+				if bug != "overflow" {
+					environment = []string{"NO_REFUSALS=1"}
+				}
+				c := startWithSharedBugs(t, size, environment...)
 				if status, _ := c.send(http.MethodPut, orderPath("write-"+bug), orderBody("stalls", 1)); status < 500 {
 					t.Fatalf("the order got %d", status)
 				}

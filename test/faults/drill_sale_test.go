@@ -66,16 +66,3 @@ func TestDrillOnSale(t *testing.T) {
 		}
 	}
 }
-
-// TestDrillOnSaleAtLevel2 sells single seats, because level 2 has no orders. Seats are so scarce that customers join
-// the waiting list and get offers. Only a sale of orders reports Events.
-func TestDrillOnSaleAtLevel2(t *testing.T) {
-	t.Parallel()
-	c := harness.StartDev(t, t.TempDir(), "DEMSD_LEVEL=2", harness.DefaultElectionTimeout)
-
-	const customers, seats = 600, 30
-	sale := runSaleDrill(c, customers, seats).Sale
-	if sale.Joined < testscale.Of(1, sale.Customers/2) || sale.Offers == 0 || sale.Expired == 0 || sale.Events != 0 {
-		t.Errorf("%+v", *sale)
-	}
-}

@@ -15,8 +15,7 @@ import (
 
 	"dems/client"
 	"dems/internal/mail"
-	"dems/internal/stored/pointintime"
-	"dems/node"
+	"dems/node/offline"
 	"dems/test/internal/harness"
 	"dems/test/testmail"
 )
@@ -175,7 +174,7 @@ func (s *mailSite) restore(keepsSending bool) {
 	s.Kill("fe1")
 	s.Kill("n1")
 	var saved bytes.Buffer
-	_, _, err := node.RecoverFrom(t.Context(), pointintime.Request{DataDir: dir, KeepsSending: keepsSending}, &saved)
+	_, _, err := offline.RecoverFrom(t.Context(), offline.Request{DataDir: dir, KeepsSending: keepsSending}, &saved)
 	harness.MustSucceed(t, err)
 	harness.MustSucceed(t, os.WriteFile(path, saved.Bytes(), 0o600))
 	harness.MustSucceed(t, os.RemoveAll(dir))

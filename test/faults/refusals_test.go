@@ -14,7 +14,7 @@ import (
 )
 
 // The order IDs and idempotency keys in this file, such as "write-panic", trigger the bugs that sharedBugs describes.
-// From level 5 on, the nodes skip such a command, which fails with status 409 and the code command_failed.
+// The nodes skip such a command, which fails with status 409 and the code command_failed.
 
 // batchStatuses sends lines as one batch stream, and returns the HTTP status of each result, separated by spaces.
 func (c *shopCluster) batchStatuses(lines ...string) string {
@@ -56,7 +56,7 @@ func TestFailedCommandsChangeNothing(t *testing.T) {
 	for name, size := range map[string]int{"1": 1, "3": 3, "5": 5, "2 of 3": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startWithSharedBugs(t, size, append([]string{"DEMSD_LEVEL=5"}, frequentSnapshots...)...)
+			c := startWithSharedBugs(t, size, frequentSnapshots...)
 			resume := func() {}
 			if name == "2 of 3" { // only two nodes are running
 				resume = c.Suspend(c.Follower())
@@ -70,7 +70,7 @@ func TestFailedCommandsChangeNothing(t *testing.T) {
 					harness.MustSucceed(t, checkContains(answer, `"status":409`, "command_failed"))
 				}
 			}
-			_, answer := c.send(http.MethodPut, orderPath("oversell"), orderBody("box", 5))
+			_, answer := c.send(http.MethodPut, orderPath("overdraw"), orderBody("box", 5))
 			harness.MustSucceed(t, checkContains(answer, "command_failed"))
 
 			if after := c.exportAndChanges(); after != before {
@@ -94,7 +94,7 @@ func TestFailedCommandsChangeNothing(t *testing.T) {
 
 func TestStreamGoesOnPastAFailedLine(t *testing.T) {
 	t.Parallel()
-	c := startWithSharedBugs(t, 3, "DEMSD_LEVEL=5")
+	c := startWithSharedBugs(t, 3)
 	failing := func(key string) string { return orderLine("write-panic", key) }
 
 	// Each failing line gets 409, and the lines after it still run.
@@ -119,7 +119,7 @@ func TestStreamGoesOnPastAFailedLine(t *testing.T) {
 // TestKillDuringTheRebuild kills the nodes while they rebuild their state to undo a command that has panicked.
 func TestKillDuringTheRebuild(t *testing.T) {
 	withOneAndThreeNodes(t, func(t *testing.T, size int) {
-		c := startWithSharedBugs(t, size, "DEMSD_LEVEL=5", "SLOW_REBUILD=1")
+		c := startWithSharedBugs(t, size, "SLOW_REBUILD=1")
 		c.batchStatuses(orderLine("write-panic", "key"))
 		for _, id := range c.Nodes {
 			c.WaitForLog(id, "the rebuild is slow")
@@ -141,7 +141,7 @@ func TestEndlessLoopIsRefused(t *testing.T) {
 	for name, size := range map[string]int{"1": 1, "3": 3, "5": 5, "2 of 3": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startWithSharedBugs(t, size, "DEMSD_LEVEL=6")
+			c := startWithSharedBugs(t, size)
 			resume := func() {}
 			if name == "2 of 3" { // only two nodes are running
 				resume = c.Suspend(c.Follower())
@@ -167,7 +167,7 @@ func TestEndlessLoopIsRefused(t *testing.T) {
 // copy-on-write view of a recent state. The bug "in-place" damages that too, so the node must load the state from disk.
 func TestBugThatReachesTheSavepoint(t *testing.T) {
 	t.Parallel()
-	c := startWithSharedBugs(t, 3, "DEMSD_LEVEL=6")
+	c := startWithSharedBugs(t, 3)
 	expectNoRestarts := c.watchForRestarts()
 	defer expectNoRestarts()
 

@@ -17,6 +17,7 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/test/internal/harness"
+	"dems/test/internal/release"
 )
 
 var toronto = dems.City{'T', 'O', 'R'}
@@ -119,18 +120,21 @@ func expectNoProblem(c *harness.Cluster) {
 	})
 }
 
-// TestHistoryOverALifetime takes one cluster from level 1 through a crash at the raise, an altered
+// TestHistoryOverALifetime takes a cluster with data of level 1 through its raise, a crash under load, an altered
 // segment, a replacement, rotations under load and a trim.
 func TestHistoryOverALifetime(t *testing.T) {
 	t.Parallel()
-	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3), NodeFlags: []string{"--level", "1"}}
+	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3)}
+	oldBackup := harness.ReleasedFile(release.Introducing(1), "cluster.backup")
+	for _, name := range c.Nodes {
+		harness.RunTool(t, "", harness.Demsd(), "restore", "--from", oldBackup, "--data-dir", filepath.Join(c.DataDir, name))
+	}
 	c.StartAll()
 	tr := harness.NewTraffic(t, 3, c.REST())
 	tr.Every = 5 * time.Millisecond
 	tr.Start()
 	tr.WaitFor(20)
 
-	c.Demsctl("cluster", "upgrade", "--yes")
 	c.Crash()
 	c.ExpectLevel(harness.HighestLevel)
 	fillSegments(&c.Cluster)

@@ -40,7 +40,8 @@ var frequentSnapshots = []string{"DEMSD_SNAPSHOT_INTERVAL=50ms", "DEMSD_SNAPSHOT
 //
 // These order IDs trigger other bugs:
 //
-//   - oversell: the order is accepted although there are too few seats.
+//   - oversell: the order is accepted although there are too few seats, and the check after each command misses that.
+//   - overdraw: like oversell, but the check after the command notices it.
 //   - pid: the result and the state depend on the process ID, so no two nodes agree.
 //   - in-place: it overwrites a record that the node's savepoint shares, and then panics.
 //   - slow: it waits for as long as the file $SLOW_WHILE exists.
@@ -48,6 +49,7 @@ var frequentSnapshots = []string{"DEMSD_SNAPSHOT_INTERVAL=50ms", "DEMSD_SNAPSHOT
 //   - lawful: the order is valid, but the consistency check wrongly reports a broken state.
 //
 // $UNCHECKED_SNAPSHOTS turns the consistency check off. $SLOW_REBUILD stalls the rebuilding of the state after a panic.
+// $NO_REFUSALS keeps the nodes from rejecting a command that fails, as when the failure is outside a command.
 func sharedBugs() []planted.Edit {
 	after := func(file, old, added string) planted.Edit {
 		return planted.Edit{File: file, Old: old, New: old + "\n" + added + "\n"}
@@ -80,7 +82,9 @@ func sharedBugs() []planted.Edit {
 
 		planted.Import("fsm/order_rules.go", crash), planted.Import("fsm/order_rules.go", "os"),
 		planted.Import("fsm/order_rules.go", "time"),
-		after("fsm/order_rules.go", "code, at = m.validateOrder(r, former)", `if command.OrderID == "oversell" { code = dems.OK }`),
+		after("fsm/order_rules.go", "code, at = m.validateOrder(r, former)",
+			`if command.OrderID == "oversell" || command.OrderID == "overdraw" { code = dems.OK }`),
+		after("fsm/failure.go", "m.operate(command, result)", `if command.OrderID == "oversell" { m.oversold = nil }`),
 		after("fsm/order_rules.go", "result.New = former == nil", `
 			crash.Trigger("write", command.OrderID)
 			switch command.OrderID {
@@ -122,6 +126,9 @@ func sharedBugs() []planted.Edit {
 		after("fsm/snapshot_check.go", "CheckInvariants(pause func()) error {", `if os.Getenv("UNCHECKED_SNAPSHOTS") != "" { return nil }
 			for _, o := range s.orders.All() { if o.id == "lawful" { return broken("the check is wrong") } }`),
 
+		planted.Import("node/internal/state/trial.go", "os"),
+		after("node/internal/state/trial.go", "a.applying.Store(entry.Index)", `if os.Getenv("NO_REFUSALS") != "" { return a.execute(entry, nil) }`),
+
 		planted.Import("node/internal/state/rebuild.go", "os"),
 		after("node/internal/state/rebuild.go", "began := time.Now()", `
 			if os.Getenv("SLOW_REBUILD") != "" { a.Logger.Warn("the rebuild is slow"); time.Sleep(time.Hour) }`),
@@ -137,10 +144,9 @@ type shopCluster struct {
 }
 
 // startWithSharedBugs starts a development cluster whose nodes all have sharedBugs. Its event has 8,000 seats in the
-// stalls and 2 in the box, and the orders cart0 to cart2. The default is feature level 4, the last at which the nodes
-// cannot skip a command that triggers a bug.
+// stalls and 2 in the box, and the orders cart0 to cart2.
 func startWithSharedBugs(t *testing.T, size int, environment ...string) *shopCluster {
-	c := &shopCluster{program: harness.DemsdWith(t, sharedBugs()...), environment: append([]string{"DEMSD_LEVEL=4"}, environment...)}
+	c := &shopCluster{program: harness.DemsdWith(t, sharedBugs()...), environment: environment}
 	c.DevCluster = harness.StartDevWith(t, c.program, size, filepath.Join(t.TempDir(), "dems-data"), c.environment...)
 	c.Demsctl("--user", "TORM0001", "event", "add", "TORM100531", "seminar", "--capacity", "9000", "--categories", "stalls=8000,box=2")
 	c.sell(3)

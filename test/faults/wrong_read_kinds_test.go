@@ -52,7 +52,7 @@ func TestEveryKindOfReadHasARow(t *testing.T) {
 			t.Errorf("wrongReads has no row for the operation %s", op)
 		}
 	}
-	for typeName, dir := range map[string]string{"QueryKind": "cluster", "BrowseSubject": ".", "ReadKind": "internal/peer/replica"} {
+	for typeName, dir := range map[string]string{"QueryKind": "cluster", "BrowseSubject": ".", "ReadKind": "cluster"} {
 		for _, name := range constantsOfType(t, dir, typeName) {
 			if !hasRow[bugOfKind[name]] {
 				t.Errorf("%s needs an entry in bugOfKind, and a row in wrongReads", name)

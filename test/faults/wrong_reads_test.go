@@ -269,22 +269,17 @@ func TestWrongReadWithANodeDownStopsNoSale(t *testing.T) {
 		disputed = append(disputed, "higher version", "long list", "seat map", "ticket search", "catalogue", "registry", "revocations")
 	}
 
-	for _, level := range testscale.Of([]cluster.Level{cluster.MaxLevel}, []cluster.Level{cluster.Level9, cluster.MaxLevel}) {
-		t.Run(fmt.Sprintf("level %d", level), func(t *testing.T) {
-			t.Parallel()
-			c := startWithReadBugs(t, 3, fmt.Sprintf("DEMSD_LEVEL=%d", level))
-			c.Lead("n2")
-			c.Kill("n3")
+	c := startWithReadBugs(t, 3)
+	c.Lead("n2")
+	c.Kill("n3")
 
-			for _, name := range disputed {
-				c.activate(wrongReads[name].bug)
-				if _, response := c.send(wrongReads[name]); !strings.Contains(response, `"no_majority"`) {
-					t.Errorf("%s: got %.300s, want no_majority", name, response)
-				}
-				c.MustSend(http.MethodGet, "/v1/snapshot", nil) // a backup begins with a probe, which is a read in the log
-				c.shop.sell(1)
-			}
-		})
+	for _, name := range disputed {
+		c.activate(wrongReads[name].bug)
+		if _, response := c.send(wrongReads[name]); !strings.Contains(response, `"no_majority"`) {
+			t.Errorf("%s: got %.300s, want no_majority", name, response)
+		}
+		c.MustSend(http.MethodGet, "/v1/snapshot", nil) // a backup begins with a probe, which is a read in the log
+		c.shop.sell(1)
 	}
 }
 

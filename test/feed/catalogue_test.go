@@ -47,7 +47,7 @@ func (f *front) expectLines(token, target string, want ...string) {
 }
 
 func TestWhoLearnsOfNewDatesTypesAndRemovals(t *testing.T) {
-	run(t, cluster.Level3, func(s *scenario) {
+	run(t, func(s *scenario) {
 		hamlet, talk := eventOf("play", "TOR:hamlet"), seminar("TORM010231")
 		holding := byCustomer(dems.HoldSeat, user("MTLC:ann"), hamlet)
 		holding.Seconds = dems.MaxHoldSeconds
@@ -71,9 +71,9 @@ func TestWhoLearnsOfNewDatesTypesAndRemovals(t *testing.T) {
 		later := "/v1/changes?after=" + end
 		s.do(addEventWith(hamlet, 0, dems.Details{Date: dems.Date{Year: 31, Month: 1, Day: 22}}), removeEvent(hamlet, talk))
 
-		// Hamlet had tickets 1 and 2, so Ann's rebooked seat gets ticket 3.
+		// Ann keeps her ticket when she is rebooked.
 		const before, caption = `"before":{"date":"2031-01-15"},"holders":`, `"title":"Hamlet","date":"2031-01-22",`
-		const moved = `"outcome":"rebooked","eventID":"TORM010231","eventType":"seminar","seats":1,"ticket":3}`
+		const moved = `"outcome":"rebooked","eventID":"TORM010231","eventType":"seminar","seats":1,"ticket":1,"tickets":[1],"used":0}`
 		whole := []string{before + `["MTLC:Ann","TORC:auth0|a:b","MTLC:ann"]`, `"to":"seminar/TORM010231"`}
 		for _, filter := range []string{"", "&eventType=play", "&eventID=tor:HAMLET", "&customerID=TORC:auth0%7Ca:b"} {
 			s.expectLines(auditor, later+filter, whole...)
@@ -91,21 +91,24 @@ func TestWhoLearnsOfNewDatesTypesAndRemovals(t *testing.T) {
 // Level 3 adds fields to the changes for a new venue and for a removal. Changes from before the raise must not get
 // them.
 func TestChangesOfLevel2StayAsTheyWere(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
-		event := seminar("TORM010231")
-		moveAndRemove := func() {
-			s.do(addEventWith(event, 1, dems.Details{Title: "Talk"}), addEventWith(event, 1, dems.Details{Venue: "Hall"}),
-				removeEvent(event, dems.EventKey{}))
-		}
-
-		moveAndRemove()
-		s.change(cluster.Change{Kind: cluster.Raise, Level: cluster.Level3})
-		moveAndRemove()
+	event := seminar("TORM010231")
+	moveAndRemove := []dems.Command{
+		addEventWith(event, 1, dems.Details{Title: "Talk"}), addEventWith(event, 1, dems.Details{Venue: "Hall"}),
+		removeEvent(event, dems.EventKey{}),
+	}
+	runFrom(t, oldData(cluster.Level2, moveAndRemove...), func(s *scenario) {
+		s.do(moveAndRemove...)
 
 		s.expectLines(auditor, "/v1/changes",
 			`"revision":1}`, `"revision":2}`, `"outcome":"removed","affected":[]}`,
 			`"revision":3}`, `"revision":4,"before":{},"holders":[]}`,
 			`"outcome":"removed","title":"Talk","date":"2031-02-01","affected":[]}`)
+
+		// A reader that stopped before the raise continues across it.
+		stopped := s.changes(auditor, "")[1].ID
+		if got := namesOf(s.changes(auditor, "after="+stopped.String())); got != "removeEvent addEvent addEvent removeEvent" {
+			s.t.Errorf("after %s: %s", stopped, got)
+		}
 	})
 }
 
@@ -138,7 +141,7 @@ func randomOwnCommand(random *rand.Rand) dems.Command {
 // A ledger is an independent model that rebuilds the state from changes. One starts empty, and another starts from each
 // round's export. All must match every later export, while the monthly limit changes and n1 returns wrong results.
 func TestExportAndFeedGiveOwnEvents(t *testing.T) {
-	run(t, cluster.Level3, func(s *scenario) {
+	run(t, func(s *scenario) {
 		const seed = 31 // any seed that passes the coverage check at the end
 		random := rand.New(rand.NewPCG(seed, 0))
 		first, _ := ledger.New(dems.Position{}, nil)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/cluster"
 	"dems/test/cutproxy"
 )
 
@@ -63,7 +62,7 @@ func (e *eventSource) connect(t testing.TB, proxy http.RoundTripper, token strin
 // client must have each change exactly once. A customer's stream also has events with only an ID, which skip others'
 // changes.
 func TestStreamThatIsCutCleanlyResumes(t *testing.T) {
-	run(t, cluster.MaxLevel, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.do(addEvent(toronto, 5), byCustomer(dems.BookEvent, anna, toronto), byCustomer(dems.CancelEvent, anna, toronto),
 			byCustomer(dems.BookEvent, bert, toronto))
 

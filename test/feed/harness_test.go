@@ -19,7 +19,6 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest"
-	"dems/node"
 	"dems/test/faultnet"
 	"dems/test/internal/story"
 )
@@ -43,21 +42,39 @@ type front struct {
 	revoked sync.Map // its keys are the revoked tokens
 }
 
-func run(t *testing.T, level cluster.Level, test func(*scenario)) {
+func run(t *testing.T, test func(*scenario)) { runFrom(t, nil, test) }
+
+// runFrom is like run, but first lets prepare, if it is not nil, fill the nodes' data directories.
+func runFrom(t *testing.T, prepare func(*story.Cluster), test func(*scenario)) {
 	story.Run(t, func(t *testing.T) {
-		nodes := story.Start(t, 3, func(config *node.Config) { config.Level = level })
+		nodes := story.New(t, 3)
+		if prepare != nil {
+			prepare(nodes)
+		}
+		nodes.StartAll()
 		// QUIC derives its sending rate from the round-trip time, so that must not be zero.
 		nodes.Network.SetAll(faultnet.Link{Delay: 200 * time.Microsecond})
 
 		s := &scenario{Cluster: nodes, front: serve(t, nodes.Core("fe1"))}
 		s.Eventually("the cluster has its level", func(ctx context.Context) error {
-			if got := s.core.Status(ctx).Level; got != level {
+			if got := s.core.Status(ctx).Level; got < cluster.Floor {
 				return fmt.Errorf("level %d", got)
 			}
 			return nil
 		})
 		test(s)
 	})
+}
+
+// oldData returns a function for runFrom that leaves data of level, in which commands were executed.
+func oldData(level cluster.Level, commands ...dems.Command) func(*story.Cluster) {
+	return func(nodes *story.Cluster) {
+		old := nodes.OldData(level)
+		for _, command := range commands {
+			old.Do(command)
+		}
+		old.Write()
+	}
 }
 
 // pipes is a listener whose connections are pipes.

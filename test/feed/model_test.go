@@ -2,7 +2,6 @@ package feed
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -16,101 +15,9 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/internal/oracle/ledger"
 	"dems/test/testscale"
 )
-
-// model is the events as a consumer rebuilds them. It knows no booking rule.
-type model map[dems.EventKey]*modelEvent
-
-type modelEvent struct {
-	capacity uint32
-	revision uint64
-	details  dems.Details
-	seats    []dems.ExportLine // bookings, holds and waits, each in their order
-}
-
-// load fills the model from an export.
-func (m model) load(lines []dems.ExportLine) {
-	for _, line := range lines {
-		if line.Kind != dems.ExportEvent {
-			m[line.Event.Key].seats = append(m[line.Event.Key].seats, line)
-			continue
-		}
-
-		details := cmp.Or(line.Event.Details, new(dems.Details))
-		m[line.Event.Key] = &modelEvent{capacity: line.Event.Capacity, revision: line.Event.Revision, details: *details}
-	}
-}
-
-// put replaces the customer's booking, hold or waiting-list entry for event with seat. A seat without a Kind only
-// removes it.
-func (m model) put(event dems.EventKey, seat dems.ExportLine) {
-	e := m[event]
-	if e == nil {
-		return // it was removed by this change
-	}
-
-	e.seats = slices.DeleteFunc(e.seats, func(other dems.ExportLine) bool { return other.Customer == seat.Customer })
-	if seat.Kind != "" {
-		seat.Event.Key = event
-		e.seats = append(e.seats, seat)
-	}
-}
-
-// kinds says what a customer has after each outcome. Other outcomes leave nothing.
-var kinds = map[dems.Outcome]dems.ExportKind{
-	dems.Booked: dems.ExportBooking, dems.Swapped: dems.ExportBooking, dems.Rebooked: dems.ExportBooking,
-	dems.Held: dems.ExportHold, dems.Waiting: dems.ExportWait,
-}
-
-func (m model) apply(c *dems.Change) {
-	switch c.Op {
-	case dems.AddEvent:
-		e := cmp.Or(m[c.Event], new(modelEvent))
-		e.capacity, e.revision, e.details = c.Capacity, c.Revision, c.Patch.Apply(e.details)
-		m[c.Event] = e
-	case dems.RemoveEvent:
-		delete(m, c.Event)
-	default:
-		m.put(c.OldEvent, dems.ExportLine{Customer: c.Customer})
-		m.put(c.Event, dems.ExportLine{Kind: kinds[c.Outcome], Customer: c.Customer, Expires: c.Expires})
-	}
-
-	for _, a := range c.Affected {
-		m.put(a.Event, dems.ExportLine{Kind: kinds[a.Outcome], Customer: a.Customer})
-	}
-	for _, e := range c.Effects {
-		m.put(e.Event, dems.ExportLine{
-			Kind: kinds[e.Outcome], Customer: e.Customer, Expires: e.Expires, Offer: e.Outcome == dems.Held,
-		})
-	}
-}
-
-// export returns what GET /v1/export should.
-func (m model) export() (text []byte) {
-	for _, key := range slices.SortedFunc(maps.Keys(m), dems.EventKey.Compare) {
-		e := m[key]
-		counts := map[dems.ExportKind]uint32{}
-
-		var seats []byte
-		for _, kind := range []dems.ExportKind{dems.ExportBooking, dems.ExportHold, dems.ExportWait} {
-			for _, seat := range e.seats {
-				if seat.Kind == kind {
-					counts[kind]++
-					seat.Position = counts[kind]
-					seats = append(seat.AppendJSON(seats), '\n')
-				}
-			}
-		}
-
-		line := dems.ExportLine{Kind: dems.ExportEvent, Event: dems.EventView{
-			Key: key, Capacity: e.capacity, Revision: e.revision, Details: &e.details,
-			Booked: counts[dems.ExportBooking], Held: counts[dems.ExportHold], Waiting: counts[dems.ExportWait],
-		}}
-		text = append(append(line.AppendJSON(text), '\n'), seats...)
-	}
-	return text
-}
 
 // randomCommand returns a command about few events and customers, so that they get in each other's way.
 func randomCommand(random *rand.Rand) dems.Command {
@@ -192,7 +99,7 @@ func TestExportAndFeedGiveTheState(t *testing.T) {
 
 	for seed, name := range slices.Sorted(maps.Keys(failures)) {
 		t.Run(name, func(t *testing.T) {
-			run(t, cluster.Level2, func(s *scenario) { followThrough(s, uint64(seed), failures[name]) })
+			run(t, func(s *scenario) { followThrough(s, uint64(seed), failures[name]) })
 		})
 	}
 }
@@ -222,29 +129,33 @@ func followThrough(s *scenario, seed uint64, fail func(*scenario)) {
 	time.Sleep(7 * time.Second) // a hold expires, and then offers to up to five other customers, after 1 s each
 	lines, _ := s.pages(auditor, position, "")
 	changes := linesOf(s.t, append(followed, lines...), client.ParseChange)
-	_, state := s.get(http.StatusOK, auditor, "/v1/export")
+	_, body := s.get(http.StatusOK, auditor, "/v1/export")
+	state := linesOf(s.t, body, client.ParseExportLine)
 
-	rebuilt, requested := model{}, 0
+	requested := 0
 	for i := range changes {
-		rebuilt.apply(&changes[i])
 		if changes[i].Timed == "" { // caused by a request, and not by an expiry
 			requested++
 		}
 	}
-	if got := rebuilt.export(); requested != succeeded || !bytes.Equal(got, state) {
-		s.t.Errorf("%d of %d changes give\n%s\nwant\n%s", requested, succeeded, got, state)
+	if requested != succeeded {
+		s.t.Errorf("the feed has %d of %d changes", requested, succeeded)
 	}
+	s.follow(s.ledgerAt("0", nil), changes, state)
 
 	for position, export := range exports {
-		continued := model{}
-		continued.load(linesOf(s.t, export, client.ParseExportLine))
-
 		lines, _ := fronts[1].pages(auditor, position, "&limit=10000")
-		for _, change := range linesOf(s.t, lines, client.ParseChange) {
-			continued.apply(&change)
-		}
-		if got := continued.export(); !bytes.Equal(got, state) {
-			s.t.Errorf("the export at %s and the feed give\n%s\nwant\n%s", position, got, state)
-		}
+		s.follow(s.ledgerAt(position, export), linesOf(s.t, lines, client.ParseChange), state)
 	}
+}
+
+// ledgerAt returns the ledger of export, which was made at position.
+func (f *front) ledgerAt(position string, export []byte) *ledger.Ledger {
+	f.t.Helper()
+	start, _ := dems.ParsePosition(position)
+	l, err := ledger.New(start, linesOf(f.t, export, client.ParseExportLine))
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return l
 }

@@ -13,13 +13,12 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/stored/segment"
+	"dems/transport"
 )
 
 // alteredNode wraps a node, so that a test can alter its responses to the front end's requests for history.
 type alteredNode struct {
-	cluster.Replica
-	cluster.FeedSource
-	segments cluster.SegmentServer
+	transport.Handler
 
 	history func(request cluster.HistoryRequest, reply *cluster.HistoryReply) // may be nil
 	segment func(packed []byte) ([]byte, error)                               // may be nil
@@ -31,11 +30,11 @@ func (m *alteredNode) CityLog(ctx context.Context, city dems.City, first uint64,
 	if m.lacksRecords {
 		return cluster.CityLogPage{}, cluster.NewReplicaError(cluster.NotReady, io.EOF)
 	}
-	return m.Replica.CityLog(ctx, city, first, most)
+	return m.Handler.CityLog(ctx, city, first, most)
 }
 
 func (m *alteredNode) HistorySince(ctx context.Context, request cluster.HistoryRequest) (cluster.HistoryReply, error) {
-	reply, err := m.FeedSource.HistorySince(ctx, request)
+	reply, err := m.Handler.HistorySince(ctx, request)
 	if err == nil && m.history != nil {
 		m.history(request, &reply)
 	}
@@ -43,7 +42,7 @@ func (m *alteredNode) HistorySince(ctx context.Context, request cluster.HistoryR
 }
 
 func (m *alteredNode) Segment(ctx context.Context, number uint64) ([]byte, error) {
-	packed, err := m.segments.Segment(ctx, number)
+	packed, err := m.Handler.Segment(ctx, number)
 	if err != nil || m.segment == nil {
 		return packed, err
 	}
@@ -51,13 +50,12 @@ func (m *alteredNode) Segment(ctx context.Context, number uint64) ([]byte, error
 }
 
 func (s *scenario) alterNode(id cluster.NodeID, with alteredNode) {
-	served := s.Node(id).Node
-	with.Replica, with.FeedSource, with.segments = served, served, served
+	with.Handler = s.Node(id).Node
 	s.Node(id).Serve(&with)
 }
 
 func TestOneCopyOfASegmentIsEnough(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.addLargeChanges(toronto, overTwoSegments)
 		want, _ := s.pages(auditor, "0", "")
 
@@ -89,7 +87,7 @@ func TestOneCopyOfASegmentIsEnough(t *testing.T) {
 // n1 returns wrong results. With only one correct node beside it, there is no majority. With two, the correct result
 // must win, even though n1 responds before n3.
 func TestLiarsAreNotBelieved(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.addLargeChanges(toronto, overOneSegment)
 		s.do(byCustomer(dems.BookEvent, anna, toronto))
 		want, _ := s.pages(auditor, "0", "")
@@ -120,7 +118,7 @@ func TestLiarsAreNotBelieved(t *testing.T) {
 // fe2 hasn't seen the last booking. n3 is down, and n1 pretends not to have applied the booking yet. fe2 must fail or
 // wait for n1, and never return a page without the booking.
 func TestLaggingNodeHidesNothing(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		other := serve(s.t, s.Core("fe2"))
 		s.do(addEvent(toronto, 5))
 		_, before := other.pages(auditor, "0", "")
@@ -150,7 +148,7 @@ func TestLaggingNodeHidesNothing(t *testing.T) {
 // Two nodes report a newer topology than the front end knows. They may no longer be voters in it, so they are no
 // majority.
 func TestFormerVotersDoNotCount(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.get(http.StatusOK, auditor, "/v1/changes")
 
 		// Topology is a log index, and any higher one would do.
@@ -162,7 +160,7 @@ func TestFormerVotersDoNotCount(t *testing.T) {
 }
 
 func TestNodesAreAskedOnlyWhileSomebodyListens(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.do(addEvent(toronto, 5))
 		var asked atomic.Int32
 		s.alterNode("n1", alteredNode{history: func(cluster.HistoryRequest, *cluster.HistoryReply) { asked.Add(1) }})
@@ -191,7 +189,7 @@ func TestNodesAreAskedOnlyWhileSomebodyListens(t *testing.T) {
 }
 
 func TestStreamEndsWithoutAMajority(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		stream := s.stream(auditor, "")
 		s.KillNode("n1")
 		s.KillNode("n2")
@@ -202,7 +200,7 @@ func TestStreamEndsWithoutAMajority(t *testing.T) {
 }
 
 func TestLongExportOutlivesItsNode(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		// 200 events of 4 KB each make an export of more than three parts, which the front end fetches one by one.
 		var adding sync.WaitGroup
 		for day := range 200 {

@@ -45,7 +45,7 @@ func checkIn(ticket dems.Ticket) dems.Command {
 }
 
 func TestWhoLearnsOfOrders(t *testing.T) {
-	run(t, cluster.Level3, func(s *scenario) {
+	run(t, func(s *scenario) {
 		inToronto, inMontreal, ann, bob := seminar("TORM010231"), seminar("MTLM010231"), user("TORC:ann"), user("TORC:bob")
 		for _, event := range []dems.EventKey{inToronto, inMontreal} {
 			s.do(addEventWith(event, 2, dems.Details{SeatsPerCustomer: 2}))
@@ -150,7 +150,7 @@ func randomUse(random *rand.Rand, ticket dems.Ticket) dems.Command {
 // A ledger is an independent model that rebuilds the state from changes. One starts empty, and another starts from each
 // round's export. All must match every later export, although n1 returns wrong results.
 func TestExportAndFeedGiveOrders(t *testing.T) {
-	run(t, cluster.Level3, func(s *scenario) {
+	run(t, func(s *scenario) {
 		const seed = 32 // any seed that passes the coverage check at the end
 		random := rand.New(rand.NewPCG(seed, 0))
 		first, _ := ledger.New(dems.Position{}, nil)

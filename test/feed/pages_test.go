@@ -27,7 +27,7 @@ func namesOf(changes []dems.Change) string {
 }
 
 func TestRolesAndFilters(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		// Bert books the only seat in Toronto, and Anna joins the waiting list. Bert's swap to Montreal gives her the
 		// seat. The removal then moves her to the afternoon (TORA100531).
 		swap := byCustomer(dems.SwapEvent, bert, montreal)
@@ -78,7 +78,7 @@ func TestRolesAndFilters(t *testing.T) {
 // Bert swaps from Montreal to Toronto, which gives Anna his old seat. Toronto's manager sees the swap, but not that
 // effect.
 func TestManagersSeeTheEffectsOfTheirCity(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		swap := byCustomer(dems.SwapEvent, bert, toronto)
 		swap.OldEvent = montreal
 		s.do(addEvent(toronto, 1), addEvent(montreal, 1), byCustomer(dems.BookEvent, bert, montreal))
@@ -109,7 +109,7 @@ func TestManagersSeeTheEffectsOfTheirCity(t *testing.T) {
 }
 
 func TestBadQueries(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		// A position is 0, now or INDEX.NUMBER, and a bookmark adds a checksum after a hyphen. The maximums are 1000
 		// for last, 10000 for limit and 5m for wait. Neither the city VAN nor 31 February exists, and TORM0001 is a
 		// manager.
@@ -153,14 +153,12 @@ func (f *front) cityLog(city string, from int) (first string, records []byte) {
 	}
 }
 
-func TestRaiseAndTrim(t *testing.T) {
-	run(t, cluster.Level1, func(s *scenario) {
-		other := serve(s.t, s.Core("fe2"))
-		s.do(addEvent(toronto, 5), byCustomer(dems.BookEvent, anna, toronto))
-		other.expectError(http.StatusConflict, dems.UpgradeRequired, auditor, "/v1/changes")
-		other.expectError(http.StatusConflict, dems.UpgradeRequired, auditor, "/v1/export")
+// bookedAtLevel1 leaves two records in the city log of Toronto.
+var bookedAtLevel1 = oldData(cluster.Level1, addEvent(toronto, 5), byCustomer(dems.BookEvent, anna, toronto))
 
-		s.change(cluster.Change{Kind: cluster.Raise})
+func TestRaiseAndTrim(t *testing.T) {
+	runFrom(t, bookedAtLevel1, func(s *scenario) {
+		other := serve(s.t, s.Core("fe2"))
 		// The feed begins at the raise.
 		other.expectError(http.StatusGone, dems.HistoryGone, auditor, "/v1/changes?after=0")
 		header, _ := other.get(http.StatusOK, auditor, "/v1/export")
@@ -199,9 +197,7 @@ func TestRaiseAndTrim(t *testing.T) {
 }
 
 func TestLostRecordsOfLevel1(t *testing.T) {
-	run(t, cluster.Level1, func(s *scenario) {
-		s.do(addEvent(toronto, 5), byCustomer(dems.BookEvent, anna, toronto))
-		s.change(cluster.Change{Kind: cluster.Raise})
+	runFrom(t, bookedAtLevel1, func(s *scenario) {
 		s.do(byCustomer(dems.BookEvent, bert, toronto))
 		s.WaitEqual()
 
@@ -220,7 +216,7 @@ func TestLostRecordsOfLevel1(t *testing.T) {
 // Proxies consider a front end dead if it is silent for a minute, so it waits at most 50 s, whatever the request asks
 // for.
 func TestLongPollIsAnsweredWithin55Seconds(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		start := time.Now()
 		s.changes(auditor, "wait=2m")
 		if waited := time.Since(start); waited < 50*time.Second || waited > 55*time.Second {
@@ -230,7 +226,7 @@ func TestLongPollIsAnsweredWithin55Seconds(t *testing.T) {
 }
 
 func TestLongPolls(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.do(addEvent(toronto, 5))
 		start := time.Now()
 		got := s.changes(auditor, "after=now&wait=41s") // over twice the write timeout of other responses, 20 s

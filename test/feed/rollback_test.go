@@ -14,7 +14,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/node"
+	"dems/node/offline"
 )
 
 // whileStopped stops all nodes, calls a function for each, and starts them again.
@@ -76,7 +76,7 @@ func (s *scenario) rollBack(copies string) {
 // recover restores all nodes from a backup of n1's directory in copies. The cluster gets a new ID.
 func (s *scenario) recover(copies string) {
 	var backup bytes.Buffer
-	if _, err := node.Recover(s.t.Context(), filepath.Join(copies, "n1"), &backup); err != nil {
+	if _, err := offline.Recover(s.t.Context(), filepath.Join(copies, "n1"), 0, &backup); err != nil {
 		s.t.Fatal(err)
 	}
 
@@ -84,7 +84,7 @@ func (s *scenario) recover(copies string) {
 		if err := os.RemoveAll(s.Dir(id)); err != nil {
 			return err
 		}
-		_, err := node.Restore(s.t.Context(), bytes.NewReader(backup.Bytes()), nil, s.Dir(id))
+		_, err := offline.Restore(s.t.Context(), bytes.NewReader(backup.Bytes()), nil, s.Dir(id))
 		return err
 	})
 	s.restartFront()
@@ -176,7 +176,7 @@ func TestHistoryThatGoesBackIsGone(t *testing.T) {
 		"recovered from one place": {isRecovered: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, cluster.Level2, func(s *scenario) {
+			run(t, func(s *scenario) {
 				s.do(addEvent(toronto, 500), byCustomer(dems.BookEvent, anna, toronto))
 				kept := s.bookmarks()
 				copies := s.copyFolders()
@@ -224,7 +224,7 @@ func TestHistoryThatGoesBackIsGone(t *testing.T) {
 func TestFrontEndOutlivesAHistoryThatStaysShorter(t *testing.T) {
 	for _, hasWritten := range []bool{true, false} {
 		t.Run(fmt.Sprint("has written: ", hasWritten), func(t *testing.T) {
-			run(t, cluster.Level2, func(s *scenario) {
+			run(t, func(s *scenario) {
 				s.do(addEvent(toronto, 500))
 				survivor := serve(s.t, s.Core("fe2"))
 				survivor.do(byCustomer(dems.BookEvent, anna, toronto))
@@ -264,7 +264,7 @@ func (f *front) expectRollbackAlarm(want bool, when string) {
 
 // The front end is restarted with the nodes, so only its consumers know of the lost changes.
 func TestBookmarkFromALostHistoryRaisesTheAlarm(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.do(addEvent(toronto, 500))
 		copies := s.copyFolders()
 		s.book("TOR", 20)
@@ -289,7 +289,7 @@ func TestBookmarkFromALostHistoryRaisesTheAlarm(t *testing.T) {
 }
 
 func TestBookmarksLastWhileTheHistoryGrows(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		other := serve(s.t, s.Core("fe2"))
 		var all []map[string]string
 		step := func(when string) {
@@ -319,7 +319,7 @@ func TestBookmarksLastWhileTheHistoryGrows(t *testing.T) {
 }
 
 func TestLostSegmentHoldsUpNobodyBeyondIt(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.fillUpToASeal()
 		bookmarks := s.bookmarks()
 
@@ -355,7 +355,7 @@ func (s *scenario) endsWithASeal() bool {
 
 // A restore also lowers the indexes, but the operator has chosen it.
 func TestRestoreRaisesNoAlarm(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.do(addEvent(toronto, 500))
 		survivor := serve(s.t, s.Core("fe2"))
 		copies := s.copyFolders()

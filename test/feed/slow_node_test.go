@@ -123,7 +123,7 @@ func TestExportSurvivesTheEndOfASale(t *testing.T) {
 
 // runDistantWithNodeDown runs test on servers that are 80 ms apart. One follower is down.
 func runDistantWithNodeDown(t *testing.T, test func(*scenario)) {
-	run(t, cluster.MaxLevel, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.Network.SetAll(faultnet.Link{Delay: 40 * time.Millisecond, Jitter: time.Millisecond})
 		down := s.firstFollower()
 		s.Unplug(down) // it sends nothing as it ends
@@ -200,7 +200,7 @@ func TestFaultyNodeDelaysNoRead(t *testing.T) {
 		"its parts hang": {fault: hang, onlyParts: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, cluster.MaxLevel, func(s *scenario) {
+			run(t, func(s *scenario) {
 				s.Network.SetLink("fe1:7000", s.Address("n2"), faultnet.Link{Delay: 8 * time.Millisecond})
 				s.sell(s.front.t.Context(), 5*time.Millisecond)
 				if s.WaitLeader() == "n1" { // the wrapper lacks some calls that a leader needs

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/cluster"
 	"dems/internal/stored/bookmark"
 )
 
@@ -37,7 +36,7 @@ func (f *front) eventOf(change dems.Change) string {
 }
 
 func TestStreams(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.do(addEvent(toronto, 5), byCustomer(dems.BookEvent, bert, toronto))
 		past := s.changes(auditor, "")
 		// Last-Event-ID overrides the parameter after.
@@ -89,7 +88,7 @@ func TestStreams(t *testing.T) {
 // The auditor "stuck" opens as many feed requests as one user may have, and never reads the responses. Only that user's
 // next feed request may be affected.
 func TestConsumersThatDoNotRead(t *testing.T) {
-	run(t, cluster.Level2, func(s *scenario) {
+	run(t, func(s *scenario) {
 		s.addLargeChanges(toronto, 20) // 80 KB, so that writing a response blocks
 		const maxConsumersOfUser = 512 // see admission.Consumers
 		for range maxConsumersOfUser {

@@ -16,8 +16,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/signin"
-	"dems/internal/stored/pointintime"
-	"dems/node"
+	"dems/node/offline"
 	"dems/test/internal/release"
 )
 
@@ -36,8 +35,8 @@ func TestAccountTokens(t *testing.T) {
 		}
 		for source, saved := range map[string][]byte{
 			"backup":         fixture(t, r, "cluster.backup"),
-			"data directory": recoverBackup(t, pointintime.Request{DataDir: filepath.Join(dir, "n3")}),
-			"log archive":    recoverBackup(t, pointintime.Request{Backups: filepath.Join(dir, "backups"), Log: filepath.Join(dir, "log")}),
+			"data directory": recoverBackup(t, offline.Request{DataDir: filepath.Join(dir, "n3")}),
+			"log archive":    recoverBackup(t, offline.Request{Backups: filepath.Join(dir, "backups"), Log: filepath.Join(dir, "log")}),
 		} {
 			t.Run(r.Version+"/"+source, func(t *testing.T) {
 				accounts := storedAccounts{machineOf(t, saved)}
@@ -87,9 +86,9 @@ func verifyAccountTokens(t *testing.T, pki string, accounts storedAccounts) {
 	}
 }
 
-func recoverBackup(t *testing.T, request pointintime.Request) []byte {
+func recoverBackup(t *testing.T, request offline.Request) []byte {
 	var saved bytes.Buffer
-	_, _, err := node.RecoverFrom(t.Context(), request, &saved)
+	_, _, err := offline.RecoverFrom(t.Context(), request, &saved)
 	check(t, err)
 	return saved.Bytes()
 }

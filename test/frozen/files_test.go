@@ -21,7 +21,7 @@ func eachRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
 	}
 }
 
-// TestBackup reads the released backups. TestReleasedData in test/smoke also runs clusters on the released data.
+// TestBackup reads the released backups. TestStoredBackups in test/release also runs clusters on them.
 func TestBackup(t *testing.T) { eachRelease(t, readBackup) }
 
 func readBackup(t *testing.T, r release.Release) {

@@ -36,7 +36,7 @@ stop() {
 }
 
 await() {
-	local deadline=$((SECONDS + 20))
+	local deadline=$((SECONDS + ${patience:-20}))
 	until "$@" >/dev/null; do
 		((SECONDS < deadline)) || { tail data/*/log; echo "timed out: $*"; return 1; } >&2
 		sleep 0.5
@@ -369,7 +369,7 @@ save_account_tokens() {
 save_mail() {
 	rm data/mail
 	start
-	await has_unsent 0
+	patience=180 await has_unsent 0 # a message about a new venue waits up to two minutes for more edits
 	stop
 	pack "$out/mail.tar.gz" -C data/mail .
 }
@@ -516,5 +516,3 @@ date -u +%FT%TZ >"$out/written"
 pack "$out/pki.tar.gz" -C data/pki .
 pack "$out/folders.tar.gz" -C data --exclude=log dev.json "${nodes[@]}"
 ((level < 10)) || save_mail
-
-go -C "$here/../.." test -count=1 -tags oldreleases -run '^TestReleasedInterface$' ./test/release -args -freeze "$commit"

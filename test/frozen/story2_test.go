@@ -174,7 +174,7 @@ func (s *level2) stamp(entry *cluster.Entry) {
 
 // setParameters reads an underscore as a space, and a time as a duration from now.
 func (s *level2) setParameters(request *dems.Request, named map[string]string) {
-	for p := range dems.ExtensionParameters.With(dems.ParamSeconds).All() {
+	for p := range (dems.DetailParameters | dems.PreconditionParameters).With(dems.ParamSeconds).All() {
 		text, given := named[p.String()]
 		if !given {
 			continue

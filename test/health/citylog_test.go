@@ -11,6 +11,8 @@ import (
 
 	"dems/cluster"
 	"dems/node"
+	"dems/node/offline"
+	"dems/test/testcluster"
 )
 
 func (h *harness) cityLog(id cluster.NodeID) string {
@@ -21,18 +23,40 @@ func frequentSnapshots(config *node.Config) {
 	config.SnapshotInterval, config.SnapshotThreshold = 200*time.Millisecond, 2
 }
 
-// atLevel1 is for the city logs of level 1, which are replicated data.
-func atLevel1(config *node.Config) {
-	frequentSnapshots(config)
-	config.Level = cluster.Level1
+// level1Writes is the number of writes in the data of level1Data.
+const level1Writes = 10
+
+// level1Data returns the cluster's data at level 1. A Raft snapshot covers its writes, so a restart can't rebuild their
+// records from the Raft log.
+func (h *harness) level1Data() *testcluster.OldData {
+	old := h.OldData(cluster.Level1)
+	for range level1Writes {
+		old.Do(h.nextWrite())
+	}
+	old.Compact()
+	return old
 }
 
-// startWithSnapshots starts the nodes, and waits until Raft snapshots cover their first 11 writes. A restart therefore
-// can't rebuild those records from the Raft log.
-func (h *harness) startWithSnapshots() {
+// startFromLevel1 starts the nodes on level1Data, and returns the records that Toronto's city log has from that level.
+func (h *harness) startFromLevel1() (records string) {
+	old := h.level1Data()
+	old.Write()
 	h.start()
-	h.write(10)
 	time.Sleep(time.Second)
+	return string(old.CityLog(toronto))
+}
+
+// wantLevel1Records checks that every node has and serves records as Toronto's log of level 1, and has complete city
+// logs.
+func (h *harness) wantLevel1Records(records string) {
+	h.t.Helper()
+	h.wantCompleteCityLogs()
+	for _, id := range h.IDs() {
+		served, err := testcluster.CityLog(h.t.Context(), h.Node(id), toronto)
+		if stored := h.read(h.level1File(id)); err != nil || string(served) != records || stored != records {
+			h.t.Errorf("%s stores %q, and serves %q, %v", id, stored, served, err)
+		}
+	}
 }
 
 // wantCompleteCityLogs checks that every node's file has every record, and that a backup succeeds.
@@ -52,56 +76,61 @@ func (h *harness) wantCompleteCityLogs() {
 	}
 }
 
+// The remaining tests are about the city logs of level 1, which cannot be rendered from the history.
+
 func TestCityLogIsRepairedFromAPeer(t *testing.T) {
-	simulate(t, atLevel1, func(h *harness) {
-		h.startWithSnapshots()
-		h.must(os.Truncate(h.cityLog("n1"), 0))
+	simulate(t, frequentSnapshots, func(h *harness) {
+		old := h.level1Data()
+		old.Write()
+		records := string(old.CityLog(toronto))
+		h.must(os.Truncate(h.cityLog("n3"), 100)) // before the raise
+		h.start()
+		h.wantLevel1Records(records)
+
+		h.must(os.Truncate(h.level1File("n1"), 0))
 		h.write(3)
-		h.wantCompleteCityLogs()
-		h.wantLine(h.Log.Of("n1"), "level=ERROR", h.cityLog("n1"), "truncated")
+		h.wantLevel1Records(records)
+		h.wantLine(h.Log.Of("n1"), "level=ERROR", h.level1File("n1"), "truncated")
 
 		h.StopNode("n2")
-		h.must(os.Remove(h.cityLog("n2")))
+		h.must(os.Remove(h.level1File("n2")))
 		h.StartNode("n2")
-		h.wantCompleteCityLogs()
-		h.wantLine(h.Log.Of("n2"), "level=ERROR", h.cityLog("n2"), "deleted")
+		h.wantLevel1Records(records)
+		h.wantLine(h.Log.Of("n2"), "level=ERROR", h.level1File("n2"), "deleted")
 	})
 }
 
 func TestCityLogRotatedOnAllRunningNodesComesBack(t *testing.T) {
-	simulate(t, atLevel1, func(h *harness) {
-		h.startWithSnapshots()
+	simulate(t, frequentSnapshots, func(h *harness) {
+		records := h.startFromLevel1()
 		for _, id := range h.IDs() {
-			path := h.cityLog(id)
+			path := h.level1File(id)
 			h.must(errors.Join(os.Rename(path, path+".1"), os.WriteFile(path, nil, 0o600)))
 		}
 		h.write(3)
-		h.wantCompleteCityLogs()
+		h.wantLevel1Records(records)
 	})
 }
 
 // The logs are copied and then truncated, as by logrotate's copytruncate. A restart doesn't help. Putting the copy back
 // on one node does, as docs/operating/monitoring.md advises.
 func TestCityLogTruncatedOnAllNodes(t *testing.T) {
-	const lacking = "healthy history_missing snapshots_failing"
-	simulate(t, atLevel1, func(h *harness) {
-		h.startWithSnapshots()
-		copied := h.read(h.cityLog("n2"))
-		h.write(1) // between copying and truncating
+	const lost = "healthy history_lost"
+	simulate(t, frequentSnapshots, func(h *harness) {
+		copied := h.startFromLevel1()
 		for _, id := range h.IDs() {
-			h.must(os.Truncate(h.cityLog(id), 0))
+			h.must(os.Truncate(h.level1File(id), 0))
 		}
 
 		h.write(5)
-		h.awaitStates(lacking + ", " + lacking + ", " + lacking)
-		h.wantProblemShown("n1", "history_missing", "logs/TOR.log")
-		h.wantProblemShown("n2", "snapshots_failing", "snapshot")
+		h.awaitStates(lost + ", " + lost + ", " + lost)
+		h.wantProblemShown("n1", "history_lost", "history/level1/TOR.log")
 		// A backup must still succeed, without the lost records.
 		if status, body := get(h.handler, "/v1/snapshot"); status != http.StatusOK || strings.Contains(body, copied) {
 			h.t.Errorf("no backup without the lost log: %d", status)
 		}
-		if status, body := get(h.handler, "/v1/logs/TOR"); status != http.StatusServiceUnavailable {
-			h.t.Errorf("a lost log is served: %d %q", status, body)
+		if status, body := get(h.handler, "/v1/logs/TOR"); status != http.StatusOK || strings.Count(body, "\n") != int(h.writes)-level1Writes {
+			h.t.Errorf("the log without the lost records: %d %q", status, body)
 		}
 
 		for _, id := range h.IDs() {
@@ -111,31 +140,31 @@ func TestCityLogTruncatedOnAllNodes(t *testing.T) {
 			h.StartNode(id)
 		}
 		h.write(5)
-		h.awaitStates(lacking + ", " + lacking + ", " + lacking)
+		h.awaitStates(lost + ", " + lost + ", " + lost)
 
 		h.StopNode("n2")
-		h.must(os.WriteFile(h.cityLog("n2"), []byte(copied), 0o600))
+		h.must(os.WriteFile(h.level1File("n2"), []byte(copied), 0o600))
 		h.StartNode("n2")
 		h.write(1)
-		h.wantCompleteCityLogs()
+		h.wantLevel1Records(copied)
 	})
 }
 
 func TestCityLogComesBackFromABackup(t *testing.T) {
-	simulate(t, atLevel1, func(h *harness) {
-		h.startWithSnapshots()
+	simulate(t, frequentSnapshots, func(h *harness) {
+		records := h.startFromLevel1()
 		_, backup := get(h.handler, "/v1/snapshot")
 		for _, id := range h.IDs() {
-			h.must(os.Truncate(h.cityLog(id), 0))
+			h.must(os.Truncate(h.level1File(id), 0))
 		}
 		h.write(5)
 
 		scratch := h.t.TempDir()
-		_, err := node.Restore(h.t.Context(), strings.NewReader(backup), nil, scratch)
+		_, err := offline.Restore(h.t.Context(), strings.NewReader(backup), nil, scratch)
 		h.must(err)
 		h.StopNode("n2")
-		h.must(os.Rename(filepath.Join(scratch, "logs", "TOR.log"), h.cityLog("n2")))
+		h.must(os.Rename(filepath.Join(scratch, "history", "level1", "TOR.log"), h.level1File("n2")))
 		h.StartNode("n2")
-		h.wantCompleteCityLogs()
+		h.wantLevel1Records(records)
 	})
 }

@@ -22,6 +22,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/rest"
 	"dems/node"
+	"dems/node/offline"
 	"dems/node/storage"
 	"dems/test/internal/story"
 	"dems/test/testscale"
@@ -34,15 +35,15 @@ var damageSeeds = flag.Int("damage-seeds", testscale.Of(len(fileKinds)*len(damag
 var fileKinds = []string{
 	"raft.db", "node.json", "topology.json", "committed", "snapshots/*/state.bin", "snapshots/*/meta.json",
 	"history/*.zst", "history/city-logs.cursor", "logs/TOR.log", "failures.json", "rollback.json",
-	levelOneKind, "logs/TOR.reads.log", "crash.txt", "restoring.json", "restored.json", "removal.json",
+	raisedIndexKind, "logs/TOR.reads.log", "crash.txt", "restoring.json", "restored.json", "removal.json",
 	raisedKind, rotatedKind, replacedKind,
 }
 
 const (
-	levelOneKind = "logs/TOR.index"         // only a cluster of level 1 has it in that place
-	raisedKind   = "history/level1/TOR.log" // only a cluster that began at level 1 has it
-	rotatedKind  = "logs/TOR.log.old"
-	replacedKind = "replaced/raft.db"
+	raisedIndexKind = "history/level1/TOR.index" // like raisedKind
+	raisedKind      = "history/level1/TOR.log"   // only a cluster that began at level 1 has it
+	rotatedKind     = "logs/TOR.log.old"
+	replacedKind    = "replaced/raft.db"
 )
 
 // damages are the kinds of damage. apply gets a file's current content and an earlier one, and returns the damaged
@@ -86,10 +87,7 @@ func TestDamagedFile(t *testing.T) {
 				configure := func(config *node.Config) {
 					bug.plant(config)
 					transient.watch(config)
-					switch kind {
-					case levelOneKind, raisedKind:
-						config.Level = cluster.Level1
-					case rotatedKind:
+					if kind == rotatedKind {
 						config.CityLogBytes = node.MinCityLogBytes
 					}
 				}
@@ -102,17 +100,14 @@ func TestDamagedFile(t *testing.T) {
 func (h *harness) damageAndRepair(seed int, bug *hang, transient *transientFiles) {
 	random := rand.New(rand.NewPCG(uint64(seed), 1))
 	kind, damage := fileKinds[seed%len(fileKinds)], damages[seed/len(fileKinds)%len(damages)]
+	if kind == raisedKind || kind == raisedIndexKind {
+		h.level1Data().Write()
+	}
 	h.startAndSettle(h.IDs()...)
-	if kind == raisedKind {
-		h.write(3)
-		h.change(cluster.Change{Kind: cluster.Raise})
-	}
 	// Create a sealed history segment.
-	if kind != levelOneKind {
-		h.shift = -cluster.SegmentSpan
-		h.write(1)
-		h.sealSegment()
-	}
+	h.shift = -cluster.SegmentSpan
+	h.write(1)
+	h.sealSegment()
 
 	// Produce two versions of the file. The first round exceeds the 20 entries after which the node takes a Raft
 	// snapshot. The random sizes vary where the log ends relative to the snapshots.
@@ -262,7 +257,7 @@ func (h *harness) stopWithFile(kind string, transient *transientFiles) {
 	case "restoring.json", "restored.json":
 		h.killAll()
 		var saved bytes.Buffer
-		_, err := node.Recover(h.t.Context(), h.Dir("n1"), &saved)
+		_, err := offline.Recover(h.t.Context(), h.Dir("n1"), 0, &saved)
 		h.must(err)
 		transient.backup = saved.Bytes()
 		for _, id := range h.IDs() {
@@ -294,7 +289,7 @@ func (h *harness) killAll() {
 // restore gives a node a new folder from backup.
 func (h *harness) restore(id cluster.NodeID, backup []byte) {
 	h.must(os.RemoveAll(h.Dir(id)))
-	_, err := node.Restore(h.t.Context(), bytes.NewReader(backup), nil, h.Dir(id))
+	_, err := offline.Restore(h.t.Context(), bytes.NewReader(backup), nil, h.Dir(id))
 	h.must(err)
 }
 
@@ -370,9 +365,9 @@ func (h *harness) followAdvice(refusal error, backup []byte) (lost string) {
 // recoverInPlace recovers and restores the folder of n1, and returns the notes on what is lost.
 func (h *harness) recoverInPlace() (lost string) {
 	var saved bytes.Buffer
-	recovered, err := node.Recover(h.t.Context(), h.Dir("n1"), &saved)
-	if obstacle, found := errors.AsType[*node.Obstacle](err); found {
-		recovered, err = node.RecoverBefore(h.t.Context(), h.Dir("n1"), obstacle.Before, &saved)
+	recovered, err := offline.Recover(h.t.Context(), h.Dir("n1"), 0, &saved)
+	if obstacle, found := errors.AsType[*offline.Obstacle](err); found {
+		recovered, err = offline.Recover(h.t.Context(), h.Dir("n1"), obstacle.Before, &saved)
 	}
 	h.must(err)
 
@@ -555,11 +550,11 @@ func TestOnlySnapshotOfARestoredNodeIsDamaged(t *testing.T) {
 
 		path, data := h.newestFile("snapshots/*/state.bin")
 		h.must(os.WriteFile(path, data[:len(data)-1], 0o600))
-		_, err := node.Recover(h.t.Context(), h.Dir("n1"), io.Discard)
+		_, err := offline.Recover(h.t.Context(), h.Dir("n1"), 0, io.Discard)
 		h.wantLine(fmt.Sprint(err), path, "restore that into a spare directory, copy its snapshots/ into this one")
 
 		spare := h.t.TempDir()
-		_, err = node.Restore(h.t.Context(), bytes.NewReader(transient.backup), nil, spare)
+		_, err = offline.Restore(h.t.Context(), bytes.NewReader(transient.backup), nil, spare)
 		h.must(err)
 		h.must(os.CopyFS(filepath.Join(h.Dir("n1"), "snapshots"), os.DirFS(filepath.Join(spare, "snapshots"))))
 		lost := h.recoverInPlace()
@@ -624,7 +619,7 @@ func TestOlderFailureStopsNoRecovery(t *testing.T) {
 	var bug hang
 	simulateNodes(t, 1, bug.plant, func(h *harness) {
 		h.sellAfterFailure(&bug, 1)
-		_, err := node.Recover(h.t.Context(), h.Dir("n1"), io.Discard)
+		_, err := offline.Recover(h.t.Context(), h.Dir("n1"), 0, io.Discard)
 		h.must(err)
 	})
 }

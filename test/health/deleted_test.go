@@ -15,6 +15,7 @@ import (
 	"dems/frontend"
 	"dems/internal/stored/memberfile"
 	"dems/node"
+	"dems/node/offline"
 	"dems/test/internal/story"
 )
 
@@ -167,7 +168,7 @@ func TestBackupSavesDeletedDataAfterAFailedHistoryWrite(t *testing.T) {
 
 		var saved bytes.Buffer
 		h.must(h.core.Backup(h.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }))
-		contents, err := node.RestoreContents(h.t.Context(), bytes.NewReader(saved.Bytes()), nil, h.t.TempDir())
+		contents, err := offline.Restore(h.t.Context(), bytes.NewReader(saved.Bytes()), nil, h.t.TempDir())
 		// The backup has the one event and all writes, but lacks the deleted history.
 		if err != nil || contents.Events != 1 || contents.Head.ID.Index < uint64(h.writes) || contents.Coverage.IsWhole() {
 			t.Errorf("after %d writes, the backup has %+v, %v", h.writes, contents, err)
@@ -217,8 +218,9 @@ func TestNodeFindsOutThatItsMembersFileWouldStopIt(t *testing.T) {
 	})
 }
 
-func TestBackupSavesDeletedDataAtLevel1(t *testing.T) {
-	simulateNodes(t, 1, func(config *node.Config) { config.Level = cluster.Level1 }, func(h *harness) {
+func TestBackupSavesDeletedDataFromLevel1(t *testing.T) {
+	simulateNodes(t, 1, nil, func(h *harness) {
+		h.level1Data().Write()
 		h.StartNode("n1")
 		time.Sleep(5 * time.Second)
 		h.write(3)
@@ -227,8 +229,8 @@ func TestBackupSavesDeletedDataAtLevel1(t *testing.T) {
 
 		var saved bytes.Buffer
 		h.must(h.core.Backup(h.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }))
-		contents, err := node.RestoreContents(h.t.Context(), bytes.NewReader(saved.Bytes()), nil, h.t.TempDir())
-		if err != nil || contents.Events != 1 || contents.Level != 1 {
+		contents, err := offline.Restore(h.t.Context(), bytes.NewReader(saved.Bytes()), nil, h.t.TempDir())
+		if err != nil || contents.Events != 1 || contents.Level != cluster.Floor {
 			t.Errorf("the backup has %+v, %v", contents, err)
 		}
 	})

@@ -75,20 +75,25 @@ func (h *harness) must(err error) {
 	}
 }
 
-// write sends that many writes. Each sets an event's capacity to the write's number, and adds a record to Toronto's
-// city log.
+// write sends that many writes; see nextWrite.
 func (h *harness) write(records int) {
 	h.t.Helper()
+	for range records {
+		_, err := story.Ask(h.core, 10*time.Second, h.nextWrite())
+		h.must(err)
+	}
+}
+
+// nextWrite counts a write, and returns its command. It sets an event's capacity to the write's number, and adds a record
+// to Toronto's city log.
+func (h *harness) nextWrite() dems.Command {
 	by, _ := dems.ParseUserID("TORM0001")
 	event, _ := dems.ParseEventID("TORM100530")
 
-	for range records {
-		h.writes++
-		_, err := story.Ask(h.core, 10*time.Second, dems.Command{
-			Op: dems.AddEvent, Time: time.Now().Add(h.shift), By: by, Capacity: h.writes,
-			Event: dems.EventKey{Type: dems.Seminar, ID: event},
-		})
-		h.must(err)
+	h.writes++
+	return dems.Command{
+		Op: dems.AddEvent, Time: time.Now().Add(h.shift), By: by, Capacity: h.writes,
+		Event: dems.EventKey{Type: dems.Seminar, ID: event},
 	}
 }
 

@@ -1,7 +1,6 @@
 package health_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -125,11 +124,6 @@ func (h *harness) wantSnapshots() {
 func shortLog(config *node.Config) {
 	frequentSnapshots(config)
 	config.TrailingLogs = 1
-}
-
-func shortLogAtLevel1(config *node.Config) {
-	shortLog(config)
-	config.Level = cluster.Level1
 }
 
 func TestDamagedSegmentsAreRepaired(t *testing.T) {
@@ -302,11 +296,8 @@ func TestCityLogsMayBeRotated(t *testing.T) {
 }
 
 func TestLevel1RecordsMoveAtTheRaise(t *testing.T) {
-	simulate(t, shortLogAtLevel1, func(h *harness) {
-		h.startWithSnapshots()
-		before := h.read(h.cityLog("n1"))
-
-		h.change(cluster.Change{Kind: cluster.Raise})
+	simulate(t, shortLog, func(h *harness) {
+		before := h.startFromLevel1()
 		h.KillNode("n2")
 		h.write(5)
 		h.StartNode("n2")
@@ -314,16 +305,10 @@ func TestLevel1RecordsMoveAtTheRaise(t *testing.T) {
 
 		h.replace("n3")
 		h.must(os.Truncate(h.level1File("n2"), 100)) // n2 has to fetch the rest from a peer
-		h.wantCompleteCityLogs()
-
-		for _, id := range h.IDs() {
-			const firstRecord, maxBytes = 0, 1 << 20
-			page, err := h.Node(id).CityLog(h.t.Context(), toronto, firstRecord, maxBytes)
-			if err != nil || !bytes.Equal(page.Records, []byte(before)) || h.read(h.level1File(id)) != before {
-				h.t.Errorf("%s serves %q, %v", id, page.Records, err)
-			}
+		h.wantLevel1Records(before)
+		if log := h.read(h.cityLog("n3")); !strings.HasPrefix(log, before) {
+			h.t.Errorf("the city log of n3 does not begin with the records of level 1:\n%s", log)
 		}
-		h.wantLine(h.read(h.cityLog("n3"))[:len(before)], `"capacity":11`) // the last of the 11 writes at level 1
 
 		h.trimAll()
 		h.wantCompleteCityLogs()
@@ -335,45 +320,35 @@ func TestLevel1RecordsMoveAtTheRaise(t *testing.T) {
 	})
 }
 
+// n3 has missed the last writes at level 1, and is down during the raise.
 func TestRaiseIsLearnedFromASnapshot(t *testing.T) {
-	simulate(t, shortLogAtLevel1, func(h *harness) {
-		h.startWithSnapshots()
+	simulate(t, shortLog, func(h *harness) {
+		old := h.level1Data()
+		old.Write("n3")
+		for range 3 {
+			old.Do(h.nextWrite())
+		}
+		old.Write(n1AndN2...)
 
-		// The raise needs every node's answer, so n3 gets the folder that it had earlier.
-		h.StopNode("n3")
-		earlier := filepath.Join(h.t.TempDir(), "n3")
-		h.must(os.CopyFS(earlier, os.DirFS(h.Dir("n3"))))
-		h.StartNode("n3")
-		h.awaitStates(allHealthy)
-
-		h.write(3)
-		h.change(cluster.Change{Kind: cluster.Raise})
-		h.StopNode("n3")
-		h.must(errors.Join(os.RemoveAll(h.Dir("n3")), os.Rename(earlier, h.Dir("n3"))))
+		h.startAndSettle(n1AndN2...)
 		h.write(5)
 		time.Sleep(time.Second)
 
-		h.must(h.core.Transfer(h.t.Context(), "n2")) // n1 remembers how far n3 was
 		h.StartNode("n3")
-		h.wantCompleteCityLogs()
+		h.wantLevel1Records(string(old.CityLog(toronto)))
 		h.wantLine(h.Log.Of("n3"), "installed a snapshot")
-		if got := h.read(h.level1File("n3")); got != h.read(h.level1File("n1")) {
-			h.t.Errorf("n3 has\n%s", got)
-		}
 	})
 }
 
 func TestRaiseWithoutLevel1Records(t *testing.T) {
-	const lacking, lost = "healthy history_missing snapshots_failing", "healthy history_lost"
-	simulate(t, atLevel1, func(h *harness) {
-		h.startWithSnapshots()
+	const lost = "healthy history_lost"
+	simulate(t, frequentSnapshots, func(h *harness) {
+		h.level1Data().Write()
 		for _, id := range h.IDs() {
 			h.must(os.Truncate(h.cityLog(id), 0))
 		}
-		h.write(5)
-		h.awaitStates(lacking + ", " + lacking + ", " + lacking)
 
-		h.change(cluster.Change{Kind: cluster.Raise})
+		h.StartAll()
 		h.awaitStates(lost + ", " + lost + ", " + lost)
 		h.wantProblemShown("n1", "history_lost", "history/level1/TOR.log")
 		h.wantSnapshots()

@@ -78,10 +78,6 @@ func TestNodeWithoutProgressIsNotHealthy(t *testing.T) {
 		h.write(3)
 
 		h.awaitStates("healthy, healthy, down no_progress no_leader")
-
-		// A node of an older version has only the methods of cluster.Replica.
-		h.Node("n3").Serve(struct{ cluster.Replica }{h.Node("n3").Node})
-		h.awaitStates("healthy, healthy, down no_progress no_leader")
 		h.wantProblemShown("n3", "no_progress", "no progress")
 
 		h.Network.Heal()

@@ -14,6 +14,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/node"
+	"dems/node/offline"
 	"dems/test/testcluster"
 )
 
@@ -118,7 +119,7 @@ func (h *harness) loseBookings(elections int, rolledBack ...cluster.NodeID) {
 // wantBookings checks how many bookings can be recovered from folder, which is relative to a node's data directory.
 func (h *harness) wantBookings(id cluster.NodeID, folder string, want int) {
 	h.t.Helper()
-	recovered, err := node.Recover(h.t.Context(), filepath.Join(h.Dir(id), folder), io.Discard)
+	recovered, err := offline.Recover(h.t.Context(), filepath.Join(h.Dir(id), folder), 0, io.Discard)
 	if err != nil || recovered.Bookings != want {
 		h.t.Fatalf("%s of %s has %d bookings, want %d: %v", folder, id, recovered.Bookings, want, err)
 	}
@@ -143,7 +144,6 @@ func TestThirdNodeKeepsWhatTwoHaveLost(t *testing.T) {
 		writes    int // by the pair before n3 returns; 40 and 60 take its log well beyond that of n3
 	}{
 		"its log would be cut":                {},
-		"level 1":                             {change: shortLogAtLevel1},
 		"the pair has gone further":           {writes: 40},
 		"the pair uses its term again":        {elections: 1},
 		"the same term, and a longer log":     {elections: 1, writes: 40},

@@ -17,7 +17,6 @@ func TestFolderFromBeforeAReplacement(t *testing.T) {
 		"one replacement":  {replacements: 1},
 		"two replacements": {replacements: 2},
 		"a short log":      {replacements: 1, change: shortLog},
-		"level 1":          {replacements: 1, change: shortLogAtLevel1},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -1,7 +1,6 @@
 package health_test
 
 import (
-	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -9,28 +8,32 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/rest"
-	"dems/node"
 )
 
 func TestSurvivorAmongEmptyNodes(t *testing.T) {
-	for _, level := range []cluster.Level{cluster.Level1, cluster.MaxLevel} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			simulate(t, func(config *node.Config) { config.Level = level }, testSurvivor)
-		})
-	}
+	simulate(t, nil, func(h *harness) {
+		h.start()
+		for _, id := range h.IDs() {
+			h.KillNode(id)
+			h.wantNone(h.Log.Of(string(id)), "survivor")
+		}
+
+		h.must(os.RemoveAll(h.Dir("n2")))
+		h.must(os.RemoveAll(h.Dir("n3")))
+		h.wantSurvivor()
+	})
 }
 
-// testSurvivor deletes the data of two nodes. n1 must report survivor: it has the only copy, which the operator has to
-// recover.
-func testSurvivor(h *harness) {
-	h.start()
-	for _, id := range h.IDs() {
-		h.KillNode(id)
-		h.wantNone(h.Log.Of(string(id)), "survivor")
-	}
+func TestSurvivorWithDataOfLevel1(t *testing.T) {
+	simulate(t, nil, func(h *harness) {
+		h.OldData(cluster.Level1).Write("n1")
+		h.wantSurvivor()
+	})
+}
 
-	h.must(os.RemoveAll(h.Dir("n2")))
-	h.must(os.RemoveAll(h.Dir("n3")))
+// wantSurvivor starts the nodes, of which only n1 has data. n1 must report survivor: it has the only copy, which the
+// operator has to recover.
+func (h *harness) wantSurvivor() {
 	for _, id := range h.IDs() {
 		h.StartNode(id)
 	}

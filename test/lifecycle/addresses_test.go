@@ -45,7 +45,7 @@ func (s *scenario) expectServiceWithout(id cluster.NodeID) {
 }
 
 func TestNodesSwapAddressesBeforeTheirNames(t *testing.T) {
-	atLowestAndHighestLevel(t, func(s *scenario) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		s.swapAddresses()
 		time.Sleep(5 * time.Second) // DNS is out of date for this long
 		s.updateDNS()
@@ -55,7 +55,7 @@ func TestNodesSwapAddressesBeforeTheirNames(t *testing.T) {
 
 // A front end starts while the DNS names of n1 and n2 each lead to the other node.
 func TestFrontEndStartsDuringASwap(t *testing.T) {
-	atLowestAndHighestLevel(t, func(s *scenario) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		s.swapAddresses()
 		s.core = s.Core("fe2")
 		time.Sleep(2 * time.Second) // DNS is out of date for this long
@@ -69,7 +69,7 @@ func TestFrontEndStartsDuringASwap(t *testing.T) {
 
 // TestNodesSwapAddressesForGood edits the flags of the nodes, and leaves the front end running.
 func TestNodesSwapAddressesForGood(t *testing.T) {
-	atLowestAndHighestLevel(t, func(s *scenario) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		for _, id := range s.IDs() {
 			s.KillNode(id)
 		}

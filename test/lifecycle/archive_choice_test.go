@@ -14,7 +14,7 @@ import (
 
 	"dems/internal/stored/backupjob"
 	"dems/internal/stored/logfile"
-	"dems/internal/stored/pointintime"
+	"dems/node/offline"
 )
 
 // practiseRestore replaces the cluster with one that is restored from saved, a backup with the given number of
@@ -143,7 +143,7 @@ func TestAmbiguousTimeIsRejected(t *testing.T) {
 				}
 				for i, flag := range flags {
 					index, _ := strconv.ParseUint(flag[1], 10, 64)
-					v.expectBookings(pointintime.Cut{Index: index}, test.candidates[i])
+					v.expectBookings(offline.Cut{Index: index}, test.candidates[i])
 				}
 			})
 		})
@@ -157,7 +157,7 @@ func TestRepeatedHourIsRejected(t *testing.T) {
 		v.bookAndSaveLog()
 		// Toronto, the default time zone, set its clocks back that night, so 01:30 occurred twice.
 		endOfSummerTime := func(zone *time.Location) time.Time { return time.Date(2000, 10, 29, 1, 30, 0, 0, zone) }
-		_, _, err := v.recoverBefore(pointintime.Cut{Time: endOfSummerTime}, io.Discard)
+		_, _, err := v.recoverBefore(offline.Cut{Time: endOfSummerTime}, io.Discard)
 		if got := regexp.MustCompile(`-0\d:00`).FindAllString(fmt.Sprint(err), -1); !slices.Equal(got, []string{"-04:00", "-05:00"}) {
 			s.t.Errorf("%v, want both of Toronto's offsets", err)
 		}

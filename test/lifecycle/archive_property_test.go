@@ -12,8 +12,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/stored/pointintime"
 	"dems/node"
+	"dems/node/offline"
 	"dems/test/internal/story"
 	"dems/test/testscale"
 )
@@ -115,7 +115,7 @@ func TestArchiveRecoversEveryIndex(t *testing.T) {
 					if digest, isApplied := digests.Load(index); isApplied {
 						want = cluster.BackupID{Index: index, Digest: digest.(cluster.Digest)}
 					}
-					got, _, err := v.recoverBefore(pointintime.Cut{Index: index + 1}, io.Discard)
+					got, _, err := v.recoverBefore(offline.Cut{Index: index + 1}, io.Discard)
 					if err != nil || got.Head.ID != want {
 						s.t.Fatalf("up to %d: %v, %v, want %v", index, got.Head.ID, err, want)
 					}

@@ -18,28 +18,33 @@ import (
 	"dems/cluster"
 	"dems/internal/stored/backupjob"
 	"dems/internal/stored/logfile"
-	"dems/internal/stored/pointintime"
 	"dems/node"
+	"dems/node/offline"
 	"dems/test/internal/story"
 )
 
 // vault stands in for the continuous backup of a cluster: a directory of backups, and one of archived Raft log entries.
 type vault struct {
 	*scenario
-	request pointintime.Request
+	request offline.Request
 	after   uint64 // the index of the last archived entry; 0 makes saveLog start from the beginning
 
 	lastShifted cluster.Digest // the hash of the last entry that shiftLog wrote
 }
 
 func newVault(s *scenario) *vault {
-	return &vault{scenario: s, request: pointintime.Request{Backups: s.t.TempDir(), Log: s.t.TempDir()}}
+	return &vault{scenario: s, request: offline.Request{Backups: s.t.TempDir(), Log: s.t.TempDir()}}
 }
 
 func (v *vault) saveBackup() (path string) {
 	time.Sleep(time.Second) // the file is named after the current second
-	path = filepath.Join(v.request.Backups, backupjob.FileName(time.Now(), v.core.Status(v.t.Context()).ID))
-	v.must(os.WriteFile(path, v.takeBackup(), 0o600))
+	return v.keepBackup(v.takeBackup(), v.core.Status(v.t.Context()).ID)
+}
+
+// keepBackup stores saved, a backup of the cluster id.
+func (v *vault) keepBackup(saved []byte, id cluster.ID) (path string) {
+	path = filepath.Join(v.request.Backups, backupjob.FileName(time.Now(), id))
+	v.must(os.WriteFile(path, saved, 0o600))
 	return path
 }
 
@@ -84,13 +89,13 @@ func (v *vault) bookAndSaveLog() (path string) {
 }
 
 // recoverBefore recovers from the archive as demsd recover does, without the entries from cut on, and writes a backup to to.
-func (v *vault) recoverBefore(cut pointintime.Cut, to io.Writer) (node.Recovered, pointintime.Details, error) {
+func (v *vault) recoverBefore(cut offline.Cut, to io.Writer) (offline.Recovered, offline.Details, error) {
 	request := v.request
 	request.Before = cut
-	return node.RecoverFrom(v.t.Context(), request, to)
+	return offline.RecoverFrom(v.t.Context(), request, to)
 }
 
-func (v *vault) expectBookings(cut pointintime.Cut, want int) pointintime.Details {
+func (v *vault) expectBookings(cut offline.Cut, want int) offline.Details {
 	v.t.Helper()
 	got, details, err := v.recoverBefore(cut, io.Discard)
 	if err != nil || got.Bookings != want {
@@ -105,7 +110,7 @@ func (v *vault) expectRecoveryOfCurrentState() backup.Contents {
 	want := v.inspect(v.takeBackup())
 	v.saveLog()
 	var recovered bytes.Buffer
-	_, _, err := v.recoverBefore(pointintime.Cut{Index: want.Head.ID.Index + 1}, &recovered)
+	_, _, err := v.recoverBefore(offline.Cut{Index: want.Head.ID.Index + 1}, &recovered)
 	v.must(err)
 
 	got := v.inspect(recovered.Bytes())
@@ -129,10 +134,10 @@ func (v *vault) histories(want int) (names []string) {
 }
 
 // everything is the cut that leaves out no entry.
-var everything pointintime.Cut
+var everything offline.Cut
 
-func cutAt(moment time.Time) pointintime.Cut {
-	return pointintime.Cut{Time: func(*time.Location) time.Time { return moment }}
+func cutAt(moment time.Time) offline.Cut {
+	return offline.Cut{Time: func(*time.Location) time.Time { return moment }}
 }
 
 // keepingTheLog stops nodes from discarding log entries after a Raft snapshot.
@@ -140,20 +145,21 @@ func keepingTheLog(config *node.Config) { config.TrailingLogs = 1 << 20 }
 
 func TestArchiveFollowsTheLifeOfACluster(t *testing.T) {
 	configure := func(config *node.Config) {
-		clockAheadAtLevel1(config)
+		clockAhead(config)
 		keepingTheLog(config)
 	}
-	runWithNodes(t, 1, configure, func(s *scenario) {
-		if _, err := s.core.ReadLog(s.t.Context(), 0); dems.CodeOf(err) != dems.UpgradeRequired {
-			s.t.Errorf("at level 1: %v", err)
-		}
+	story.Run(t, func(t *testing.T) {
+		s, old := newOld(t, 1, cluster.Level1, configure)
 		v := newVault(s)
-		v.saveBackup()
-		s.change(cluster.Change{Kind: cluster.Raise, Level: cluster.Level2})
-		s.sealSegments(1)
-		v.saveBackup()
+		v.keepBackup(old.Backup(), cluster.ID{})
+		old.Change(raiseTo(cluster.Level2))
+		s.bookOld(old)
+		old.Do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 10_000, Time: day(1)}) // seals a segment
+		v.keepBackup(old.Backup(), old.Machine.Topology().Cluster)
+		s.bookOld(old)
+		old.Write()
 
-		s.change(cluster.Change{Kind: cluster.Raise, Level: cluster.MaxLevel})
+		s.open() // the recovery has to replay this raise onto the backup of level 2
 		s.add("n2")
 		s.sealSegments(3)
 		got := v.expectRecoveryOfCurrentState()
@@ -234,12 +240,12 @@ func TestArchiveWithABadFile(t *testing.T) {
 
 				// The recovery fails, and offers a cut that keeps the first booking and leaves out the other two.
 				_, _, err := v.recoverBefore(everything, io.Discard)
-				obstacle, found := errors.AsType[*node.Obstacle](err)
+				obstacle, found := errors.AsType[*offline.Obstacle](err)
 				cause := strings.ReplaceAll(fmt.Sprint(err), v.request.Log, "") // the directory's path has the name of the case
 				if !found || !strings.Contains(cause, name) || !strings.Contains(cause, logfile.Extension) || len(obstacle.LeftOut) != 2 {
 					s.t.Fatalf("%v, %#v", err, obstacle)
 				}
-				v.expectBookings(pointintime.Cut{Index: obstacle.Before}, 1)
+				v.expectBookings(offline.Cut{Index: obstacle.Before}, 1)
 
 				// A later backup bridges the bad file. That leaves two recoverable periods (spans): before the file,
 				// and from that backup on. The first begins before any booking.
@@ -266,30 +272,30 @@ func TestArchiveAdvisesTheLatestCutThatWorks(t *testing.T) {
 		s.must(v.changeDigest(v.bookAndSaveLog()))
 
 		_, _, err := v.recoverBefore(everything, io.Discard)
-		obstacle, found := errors.AsType[*node.Obstacle](err)
+		obstacle, found := errors.AsType[*offline.Obstacle](err)
 		if !found {
 			s.t.Fatal(err)
 		}
-		v.expectBookings(pointintime.Cut{Index: obstacle.Before}, 1)
+		v.expectBookings(offline.Cut{Index: obstacle.Before}, 1)
 	})
 }
 
 func TestArchiveThatEndsTooEarly(t *testing.T) {
 	runWithNodes(t, 1, keepingTheLog, func(s *scenario) {
 		v := newVault(s)
-		expectAdvice := func(cut pointintime.Cut, bookings int) {
+		expectAdvice := func(cut offline.Cut, bookings int) {
 			_, _, err := v.recoverBefore(cut, io.Discard)
-			obstacle, found := errors.AsType[*node.Obstacle](err)
+			obstacle, found := errors.AsType[*offline.Obstacle](err)
 			if !found {
 				s.t.Fatalf("%+v: %v, want an obstacle", cut, err)
 			}
-			v.expectBookings(pointintime.Cut{Index: obstacle.Before}, bookings)
+			v.expectBookings(offline.Cut{Index: obstacle.Before}, bookings)
 		}
 
 		v.saveBackup()
 		expectAdvice(everything, 0) // there is no log file yet
 		v.bookAndSaveLog()
-		expectAdvice(pointintime.Cut{Index: v.after + 2}, 1) // needs one entry more than the archive has
+		expectAdvice(offline.Cut{Index: v.after + 2}, 1) // needs one entry more than the archive has
 		if got := v.expectBookings(cutAt(day(1)), 1); len(got.Findings) != 1 {
 			s.t.Errorf("%q, want a warning about the time", got.Findings)
 		}
@@ -400,7 +406,7 @@ func TestRecoverBeforeATime(t *testing.T) {
 		v.bookAndSaveLog()
 
 		// Virtual time begins at 19:00 in Toronto, so 19:01 lies between the first two bookings.
-		local := pointintime.Cut{Time: func(zone *time.Location) time.Time { return time.Date(1999, 12, 31, 19, 1, 0, 0, zone) }}
+		local := offline.Cut{Time: func(zone *time.Location) time.Time { return time.Date(1999, 12, 31, 19, 1, 0, 0, zone) }}
 		// bothSources runs check for a recovery from the data directory, and for one from the archive.
 		bothSources := func(check func()) {
 			s.StopNode("n1")
@@ -424,7 +430,7 @@ func TestRecoverBeforeATime(t *testing.T) {
 		v.saveLog()
 		bothSources(func() {
 			// The cities now have different time zones, so a local time is ambiguous.
-			if _, _, err := v.recoverBefore(local, io.Discard); !errors.Is(err, pointintime.ErrNoZone) {
+			if _, _, err := v.recoverBefore(local, io.Discard); !errors.Is(err, offline.ErrNoZone) {
 				s.t.Errorf("with two zones: %v", err)
 			}
 			if got, _, err := v.recoverBefore(cutAt(day(-1)), io.Discard); err == nil {

@@ -13,6 +13,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/node"
+	"dems/node/offline"
 	"dems/node/storage"
 	"dems/test/internal/story"
 
@@ -39,10 +40,8 @@ func (s *scenario) restore(saved []byte, nodes int) *scenario {
 
 	next := &scenario{t: s.t, booked: s.booked}
 	next.Cluster = story.New(s.t, nodes, withoutSnapshots)
+	next.Restore(saved)
 	for _, id := range next.IDs() {
-		if _, err := node.Restore(s.t.Context(), bytes.NewReader(saved), nil, next.Dir(id)); err != nil {
-			s.t.Fatal(err)
-		}
 		next.StartNode(id)
 	}
 
@@ -85,19 +84,17 @@ func TestRestoreAtTheHighestLevel(t *testing.T) {
 	})
 }
 
-func TestRestoreAtLevel1(t *testing.T) {
-	runWithNodes(t, 1, func(config *node.Config) { config.Level = cluster.Level1 }, func(s *scenario) {
-		s = s.restore(s.takeBackup(), 3)
+func TestRestoreFromLevel1(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
+		s, old := newOld(t, 1, cluster.Level1, nil)
+		s = s.restore(old.Backup(), 3)
+		id := s.expectLevel(cluster.Floor)
 		s.restartAll()
 		s.book(s.core)
-
-		status := s.core.Status(s.t.Context())
-		stored, err := storage.StoredLevel(s.Dir("n1"))
-		if status.Level != cluster.Level1 || !status.ID.IsZero() || stored != cluster.Level1 {
-			s.t.Errorf("%+v with a folder of level %d: %v", status, stored, err)
+		if again := s.expectLevel(cluster.Floor); again != id {
+			s.t.Errorf("the ID was %s before the restart, and is %s", id, again)
 		}
 
-		s.change(cluster.Change{Kind: cluster.Raise})
 		van := s.addCity(vancouver)
 		s.add("n4")
 		s.awaitCityLogs(van)
@@ -127,7 +124,7 @@ func TestRecoverAtTheHighestLevel(t *testing.T) {
 				// node. Only the last one gets a note, which says that it was removed.
 				for _, dir := range []string{s.Dir("n4"), filepath.Join(s.Dir("n2"), storage.ReplacedFolder), s.Dir("n1")} {
 					saved.Reset()
-					got, err := node.Recover(s.t.Context(), dir, &saved)
+					got, err := offline.Recover(s.t.Context(), dir, 0, &saved)
 					if err != nil || got.Level != cluster.MaxLevel || got.Bookings != van.booked+cal.booked || (got.Notes != nil) != (dir == s.Dir("n1")) {
 						s.t.Fatalf("%s: %+v, %v", dir, got, err)
 					}
@@ -160,7 +157,7 @@ func TestNewerSnapshotIsCalledNewer(t *testing.T) {
 		}
 
 		_, starting := s.TryStartNode("n1")
-		_, recovering := node.Recover(s.t.Context(), s.Dir("n1"), io.Discard)
+		_, recovering := offline.Recover(s.t.Context(), s.Dir("n1"), 0, io.Discard)
 		for _, err := range []error{starting, recovering} {
 			if !errors.Is(err, cluster.ErrNewer) || errors.Is(err, storage.ErrReplace) ||
 				strings.Contains(err.Error(), "damaged") {

@@ -19,6 +19,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/node"
+	"dems/node/offline"
 	"dems/test/internal/release"
 	"dems/test/internal/story"
 )
@@ -58,7 +59,7 @@ func (s *scenario) export() string {
 	return lines.String()
 }
 
-// openTheatre uses the catalogue features of level 3: a time zone, a setting, a custom event type, custom IDs and a
+// openTheatre uses the catalogue: a time zone, a setting, a custom event type, custom IDs and a
 // changed date. It returns a function that checks that a cluster still has all of them.
 func (s *scenario) openTheatre() (expect func(*scenario)) {
 	s.t.Helper()
@@ -135,7 +136,7 @@ func (s *scenario) checkTheatreLogs(ctx context.Context, id cluster.NodeID) erro
 	return nil
 }
 
-// startReleased starts a cluster on the folders that the release of a level has written.
+// startReleased starts a cluster on the directories that the release of a level has written, and waits for its raise.
 func startReleased(t *testing.T, level cluster.Level) *scenario {
 	fixtures := filepath.Join("..", "frozen", "testdata", release.Introducing(int(level)).Commit)
 	s, folders := &scenario{t: t}, t.TempDir()
@@ -171,7 +172,7 @@ func startReleased(t *testing.T, level cluster.Level) *scenario {
 
 	s.WaitLeader()
 	s.core = s.Core("fe1")
-	s.awaitHealth()
+	s.expectLevel(cluster.Floor)
 	return s
 }
 
@@ -179,13 +180,11 @@ func TestReleasedFoldersTakeAndKeepOwnIDs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := startReleased(t, cluster.Level2)
-		before := s.export()
-		s.change(raiseTo(cluster.Level3))
-		s.expectLevel(cluster.Level3)
-		// The raise only adds a ticket to each booking. TORM100530 is an event in the fixtures.
-		added := regexp.MustCompile(`,"seats":1,"tickets":\[\{"ticket":\d+\}\]`)
-		if after := s.export(); added.ReplaceAllString(after, "") != before || !strings.Contains(before, "TORM100530") {
-			t.Errorf("the export was\n%s\nand after the raise is\n%s", before, after)
+		// The raise adds a ticket to each booking. TORM100530 is an event in the fixtures.
+		exported := s.export()
+		tickets := regexp.MustCompile(`,"seats":1,"tickets":\[\{"ticket":\d+`).FindAllString(exported, -1)
+		if len(tickets) == 0 || len(tickets) != strings.Count(exported, `"kind":"booking"`) || !strings.Contains(exported, "TORM100530") {
+			t.Errorf("after the raise, the export is\n%s", exported)
 		}
 
 		expect := s.openTheatre()
@@ -199,7 +198,7 @@ func TestReleasedFoldersTakeAndKeepOwnIDs(t *testing.T) {
 		expect(s)
 
 		saved := s.takeBackup()
-		if level := s.inspect(saved).Level; level != cluster.Level3 {
+		if level := s.inspect(saved).Level; level != cluster.Floor {
 			t.Errorf("the backup has level %d", level)
 		}
 		s = s.restore(saved, 1)
@@ -207,43 +206,10 @@ func TestReleasedFoldersTakeAndKeepOwnIDs(t *testing.T) {
 
 		var recovered bytes.Buffer
 		s.StopNode("n1")
-		_, err := node.Recover(t.Context(), s.Dir("n1"), &recovered)
+		_, err := offline.Recover(t.Context(), s.Dir("n1"), 0, &recovered)
 		s.must(err)
 		s.StartNode("n1")
 		expect(s.restore(recovered.Bytes(), 1))
-	})
-}
-
-// The requests go directly to the leader, because a front end would reject them itself.
-func TestLeaderRefusesWhatNeedsLevel3(t *testing.T) {
-	runWithNodes(t, 3, func(config *node.Config) { config.Level = cluster.Level2 }, func(s *scenario) {
-		leader := s.Node(s.WaitLeader())
-		for _, change := range []cluster.Change{zoneChange, limitChange} {
-			if changed, err := leader.Change(s.t.Context(), change); changed.Code != dems.UpgradeRequired {
-				s.t.Errorf("%+v: %+v, %v", change, changed, err)
-			}
-		}
-
-		// Each entry needs level 3 for a custom ID or type. In the last batch, only the final command has one.
-		reading := dems.Command{Op: dems.GetBookingSchedule, By: audience[0], Customer: audience[0]}
-		withShortIDs := dems.Command{Op: dems.GetEvent, By: manager, Event: event}
-		targeted := dems.Command{Op: dems.RemoveEvent, By: manager, Event: event, To: hamlet}
-		entries := []cluster.Entry{{Kind: cluster.RevocationEntry, Revocation: revoking(audience[0])}}
-		for _, commands := range [][]dems.Command{
-			{addingPlays}, {hamletInJanuary(15)}, {targeted},
-			append(slices.Repeat([]dems.Command{withShortIDs}, cluster.MaxBatchCommands), reading),
-		} {
-			batch := cluster.Batch{Session: 1, Number: 1, Commands: commands}
-			entries = append(entries, cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
-		}
-
-		for i := range entries {
-			_, err := leader.Propose(s.t.Context(), cluster.AppendEntry(nil, &entries[i]))
-			if cluster.KindOf(err) != cluster.BadRequest || !strings.Contains(err.Error(), "needs level 3") {
-				s.t.Errorf("entry %d: %v", i, err)
-			}
-		}
-		s.expectLevel(cluster.Level2)
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // A new cluster sets its feature level with one of its first entries. These nodes are far apart, so they serve reads
-// for a while before that. A request that needs a higher level must then fail with unavailable, never upgrade_required.
+// for a while before that. A request must then fail with unavailable, never upgrade_required.
 func TestNewClusterAsksForNoUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, testcluster.Config{})
@@ -24,7 +24,7 @@ func TestNewClusterAsksForNoUpgrade(t *testing.T) {
 		core := c.Core("fe1")
 
 		manager, _ := dems.ParseUserID("TORM0001")
-		id, _ := dems.ParseEventID("TOR:gala") // a custom ID needs level 3
+		id, _ := dems.ParseEventID("TOR:gala") // level 1 has no custom IDs
 		getEvent := dems.Command{Op: dems.GetEvent, By: manager, Event: dems.EventKey{Type: dems.Seminar, ID: id}}
 		for range 1000 { // poll for at least 10 s
 			reply, err := core.Read(t.Context(), getEvent)

@@ -28,7 +28,7 @@ func (c *lastSeat) supervise(length time.Duration, ids ...cluster.NodeID) {
 	}
 }
 
-// From level 6 on, the nodes refuse a command that keeps hanging on a majority. A node that hangs alone is replaced.
+// The nodes refuse a command that keeps hanging on a majority. A node that hangs alone is replaced.
 func TestCommandThatHangs(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes       int
@@ -47,7 +47,7 @@ func TestCommandThatHangs(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			story.Run(t, func(t *testing.T) {
-				c := startLastSeatWith(t, test.nodes, cluster.Level6, hanging)
+				c := startLastSeatWith(t, test.nodes, hanging)
 				running, dead := c.IDs()[:test.running], c.IDs()[test.running:]
 				for _, id := range dead {
 					c.KillNode(id)
@@ -69,7 +69,7 @@ func TestCommandThatHangs(t *testing.T) {
 // The second command is already in every node's log when the first one makes the nodes restart. Both must be refused.
 func TestTwoCommandsThatHang(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := startLastSeatWith(t, 3, cluster.Level6, hanging)
+		c := startLastSeatWith(t, 3, hanging)
 		other, second := c.Core("fe2"), c.booking(customerX)
 		second.Key = "second"
 		time.Sleep(2 * time.Second) // fe2 connects to the nodes
@@ -96,7 +96,7 @@ func TestTwoCommandsThatHang(t *testing.T) {
 
 func TestAcknowledgedCommandThatHangsIsNotRefused(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := startLastSeatWith(t, 3, cluster.Level6, hanging)
+		c := startLastSeatWith(t, 3, hanging)
 		c.expect(dems.OK, c.booking(customerX))
 
 		c.plantBug(1, c.IDs()...)
@@ -109,7 +109,7 @@ func TestAcknowledgedCommandThatHangsIsNotRefused(t *testing.T) {
 // n3 needs the word of both peers to refuse the command, but the new address of n1 comes later in the log.
 func TestStuckNodeFindsAPeerThatHasMoved(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := startLastSeatWith(t, 3, cluster.Level6, hanging)
+		c := startLastSeatWith(t, 3, hanging)
 		c.KillNode("n3")
 		c.plantBug(everyTime, "n1", "n2")
 		_, _ = story.Ask(c.core, 5*time.Second, c.booking(customerX)) // may time out; the retry below returns the outcome

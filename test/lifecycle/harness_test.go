@@ -15,6 +15,7 @@ import (
 	"dems/frontend"
 	"dems/node"
 	"dems/test/internal/story"
+	"dems/test/testcluster"
 )
 
 const (
@@ -47,11 +48,13 @@ func runWithNodes(t *testing.T, nodes int, change func(*node.Config), test func(
 	story.Run(t, func(t *testing.T) { test(start(t, nodes, change)) })
 }
 
+// frequentSnapshots makes nodes check twice a second whether a Raft snapshot is due, and keep only 20 entries from before
+// it.
+func frequentSnapshots(config *node.Config) {
+	config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 500*time.Millisecond, snapshotThreshold, 20
+}
+
 func start(t *testing.T, nodes int, change func(*node.Config)) *scenario {
-	// Nodes check twice a second whether a Raft snapshot is due, and keep only 20 entries from before it.
-	frequentSnapshots := func(config *node.Config) {
-		config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 500*time.Millisecond, snapshotThreshold, 20
-	}
 	s := &scenario{t: t, Cluster: story.Start(t, nodes, frequentSnapshots, change)}
 	s.core = s.Core("fe1")
 	if _, err := ask(s.core, dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 10_000}); err != nil {
@@ -61,6 +64,47 @@ func start(t *testing.T, nodes int, change func(*node.Config)) *scenario {
 	return s
 }
 
+// newOld returns a cluster that has not been started, and its data at an old level, in which event has one booking. The
+// caller writes the data, and then calls open.
+func newOld(t *testing.T, nodes int, level cluster.Level, change func(*node.Config)) (*scenario, *testcluster.OldData) {
+	s := &scenario{t: t, Cluster: story.New(t, nodes, frequentSnapshots, change)}
+	old := s.OldData(level)
+	old.Do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 10_000})
+	s.bookOld(old)
+	return s, old
+}
+
+// bookOld books a seat in old data.
+func (s *scenario) bookOld(old *testcluster.OldData) {
+	s.t.Helper()
+	old.Do(s.nextBooking())
+}
+
+// open starts all nodes and the front end, and waits until the cluster is healthy and has reached the floor.
+func (s *scenario) open() {
+	s.t.Helper()
+	s.StartAll()
+	s.core = s.Core("fe1")
+	s.expectLevel(cluster.Floor)
+}
+
+// runFromLevel1 is like runWithNodes, but the cluster has been raised from level 1, where it booked one seat.
+func runFromLevel1(t *testing.T, nodes int, change func(*node.Config), test func(*scenario)) {
+	story.Run(t, func(t *testing.T) {
+		s, old := newOld(t, nodes, cluster.Level1, change)
+		old.Write()
+		s.open()
+		test(s)
+	})
+}
+
+// nextBooking counts a booking, and returns its command.
+func (s *scenario) nextBooking() dems.Command {
+	s.booked++
+	customer := dems.UserID{City: event.ID.City, Role: dems.Customer, Number: uint16(s.booked)}
+	return dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: event}
+}
+
 func ask(core *frontend.Core, command dems.Command) (frontend.Reply, error) {
 	return story.Ask(core, requestTimeout, command)
 }
@@ -68,9 +112,7 @@ func ask(core *frontend.Core, command dems.Command) (frontend.Reply, error) {
 // book books a seat and reads that it is there.
 func (s *scenario) book(core *frontend.Core) {
 	s.t.Helper()
-	s.booked++
-	customer := dems.UserID{City: event.ID.City, Role: dems.Customer, Number: uint16(s.booked)}
-	reply, err := ask(core, dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: event})
+	reply, err := ask(core, s.nextBooking())
 	if err != nil || reply.Result.Outcome != dems.Booked {
 		s.t.Errorf("booking %d: %+v, %v", s.booked, reply.Result.Code, err)
 	}

@@ -19,7 +19,10 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/node"
+	"dems/node/offline"
 	"dems/node/storage"
+	"dems/test/internal/story"
+	"dems/test/testcluster"
 )
 
 // day returns the noon of a day, counted from the start of virtual time.
@@ -29,11 +32,6 @@ func day(number int) time.Time { return time.Date(2000, 1, 1+number, 12, 0, 0, 0
 // dated on the next days.
 func clockAhead(config *node.Config) {
 	config.Now = func() time.Time { return time.Now().AddDate(0, 0, 10) }
-}
-
-func clockAheadAtLevel1(config *node.Config) {
-	clockAhead(config)
-	atLevel1(config)
 }
 
 // sealSegments seals that many history segments, and waits until Raft snapshots cover them. A segment spans at most a day, so a
@@ -71,14 +69,6 @@ func (s *scenario) do(command dems.Command) dems.Result {
 		s.t.Fatalf("%v: %v, %v", command.Op, reply.Result.Code, err)
 	}
 	return reply.Result
-}
-
-// raiseAndSealSegments books a seat at level 1, raises the cluster to the highest level, and seals three segments.
-func (s *scenario) raiseAndSealSegments() {
-	s.t.Helper()
-	s.book(s.core)
-	s.change(cluster.Change{Kind: cluster.Raise})
-	s.sealSegments(3)
 }
 
 // segmentFiles returns the paths of a node's segments in order.
@@ -214,8 +204,8 @@ func (s *scenario) addFullEvent() (expect func(*scenario)) {
 }
 
 func TestBackupCarriesTheHistory(t *testing.T) {
-	runWithNodes(t, 3, clockAheadAtLevel1, func(s *scenario) {
-		s.raiseAndSealSegments()
+	runFromLevel1(t, 3, clockAhead, func(s *scenario) {
+		s.sealSegments(3)
 		expectFullEvent := s.addFullEvent()
 		s.WaitEqual() // n1 may lag, and saves what it has
 		level1, err := os.ReadFile(s.level1File("n1"))
@@ -245,18 +235,11 @@ func TestBackupCarriesTheHistory(t *testing.T) {
 var historyComplaint = regexp.MustCompile(`level=(WARN|ERROR).*(history|city log).*`)
 
 func TestBackupWithoutHistory(t *testing.T) {
-	runWithNodes(t, 1, clockAheadAtLevel1, func(s *scenario) {
+	runFromLevel1(t, 1, clockAhead, func(s *scenario) {
 		var saved bytes.Buffer
-		save := func() error {
-			return s.core.BackupState(s.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil })
-		}
-		if err := save(); dems.CodeOf(err) != dems.UpgradeRequired {
-			s.t.Errorf("at level 1: %v", err)
-		}
-
-		s.raiseAndSealSegments()
+		s.sealSegments(3)
 		expectFullEvent := s.addFullEvent()
-		s.must(save())
+		s.must(s.core.BackupState(s.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }))
 		contents := s.inspect(saved.Bytes())
 		// The backup lacks all three segments, and the level-1 records of Montreal.
 		promised, last := contents.Coverage, contents.History.Sealed[2]
@@ -320,8 +303,8 @@ func TestReadersGetEverythingAroundALostSegment(t *testing.T) {
 }
 
 func TestHistoryThatAllNodesHaveLost(t *testing.T) {
-	runWithNodes(t, 3, clockAheadAtLevel1, func(s *scenario) {
-		s.raiseAndSealSegments()
+	runFromLevel1(t, 3, clockAhead, func(s *scenario) {
+		s.sealSegments(3)
 		s.whileStopped(func(id cluster.NodeID) error {
 			return errors.Join(os.Remove(s.segmentFiles(id)[1]), os.Remove(s.level1File(id)))
 		})
@@ -342,12 +325,17 @@ func TestHistoryThatAllNodesHaveLost(t *testing.T) {
 	})
 }
 
+// The backup is taken at level 1, before the raise.
 func TestCityLogThatAllNodesHaveLost(t *testing.T) {
-	runWithNodes(t, 3, clockAheadAtLevel1, func(s *scenario) {
-		s.bookUntilSnapshot()
-		s.whileStopped(func(id cluster.NodeID) error {
-			return os.Remove(filepath.Join(s.Dir(id), storage.CityLogFolder, "MTL.log"))
-		})
+	story.Run(t, func(t *testing.T) {
+		s, old := newOld(t, 3, cluster.Level1, new(testcluster.RaiseGate).Configure)
+		old.Compact()
+		old.Write()
+		for _, id := range s.IDs() {
+			s.must(os.Remove(s.CityLogPath(id, event.ID.City)))
+		}
+		s.StartAll()
+		s.core = s.Core("fe1")
 		time.Sleep(30 * time.Second) // the nodes try in vain to fetch it from each other
 
 		saved := s.takeBackup()
@@ -356,11 +344,6 @@ func TestCityLogThatAllNodesHaveLost(t *testing.T) {
 		}
 
 		s = s.restore(saved, 1)
-		if level := s.core.Status(s.t.Context()).Level; level != cluster.Level1 {
-			s.t.Errorf("restored at level %d", level)
-		}
-		s.change(cluster.Change{Kind: cluster.Raise})
-		s.book(s.core)
 		s.awaitProblems(cluster.HistoryLost)
 
 		// Trimming the lost records clears the problem.
@@ -370,15 +353,14 @@ func TestCityLogThatAllNodesHaveLost(t *testing.T) {
 }
 
 func TestTrim(t *testing.T) {
-	runWithNodes(t, 3, clockAheadAtLevel1, func(s *scenario) {
+	runFromLevel1(t, 3, clockAhead, func(s *scenario) {
 		trim := func(before time.Time) cluster.Trimmed {
 			changed, err := s.core.Change(s.t.Context(), cluster.Change{Kind: cluster.TrimHistory, Before: before})
 			s.must(err)
 			return changed.Trimmed
 		}
-		s.expectRejected(cluster.Change{Kind: cluster.TrimHistory, Before: day(1)}, dems.UpgradeRequired, "cluster upgrade")
 
-		s.raiseAndSealSegments()
+		s.sealSegments(3)
 		before := s.inspect(s.takeBackup()).History
 		if got := trim(day(-5)); got.Segments+got.Records+got.Level1Records != 0 || got.After != before.Floor {
 			s.t.Errorf("before everything: %+v", got)
@@ -404,8 +386,8 @@ func TestTrim(t *testing.T) {
 }
 
 func TestRecoverWithoutDamagedHistory(t *testing.T) {
-	runWithNodes(t, 1, clockAheadAtLevel1, func(s *scenario) {
-		s.raiseAndSealSegments()
+	runFromLevel1(t, 1, clockAhead, func(s *scenario) {
+		s.sealSegments(3)
 		expectFullEvent := s.addFullEvent()
 		// Seal a fourth segment, which no Raft snapshot covers, and give the node time to write it.
 		s.do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 10_000, Time: day(4)})
@@ -417,7 +399,7 @@ func TestRecoverWithoutDamagedHistory(t *testing.T) {
 		recoverAfter := func(damage error, named ...string) ([]byte, backup.Coverage) {
 			s.must(damage)
 			var saved bytes.Buffer
-			recovered, err := node.Recover(s.t.Context(), s.Dir("n1"), &saved)
+			recovered, err := offline.Recover(s.t.Context(), s.Dir("n1"), 0, &saved)
 			s.must(err)
 
 			if !slices.EqualFunc(recovered.Notes, named, strings.Contains) {
@@ -449,10 +431,12 @@ func TestRecoverWithoutDamagedHistory(t *testing.T) {
 
 // TestRecoverAcrossTheRaise reads a folder whose snapshot is of level 1 and whose log has the raise.
 func TestRecoverAcrossTheRaise(t *testing.T) {
-	runWithNodes(t, 1, clockAheadAtLevel1, func(s *scenario) {
-		s.bookUntilSnapshot()
-		s.book(s.core)
-		s.change(cluster.Change{Kind: cluster.Raise})
+	story.Run(t, func(t *testing.T) {
+		s, old := newOld(t, 1, cluster.Level1, withoutSnapshots)
+		old.Compact()
+		s.bookOld(old)
+		old.Write()
+		s.open()
 		s.book(s.core)
 		time.Sleep(time.Second)
 		want := s.takeBackupAt("n1")
@@ -466,7 +450,7 @@ func TestRecoverAcrossTheRaise(t *testing.T) {
 			}
 
 			var saved bytes.Buffer
-			got, err := node.Recover(s.t.Context(), s.Dir("n1"), &saved)
+			got, err := offline.Recover(s.t.Context(), s.Dir("n1"), 0, &saved)
 			if err != nil || got.Notes != nil || !bytes.Equal(saved.Bytes(), want) {
 				s.t.Errorf("moved: %t: %+v, %v", moved, got, err)
 			}

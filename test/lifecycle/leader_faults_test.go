@@ -10,7 +10,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/node"
 	"dems/test/faultnet"
@@ -182,7 +181,7 @@ func (s *scenario) expectProblem(id cluster.NodeID, want cluster.ProblemCode) {
 func (s *scenario) demandFrom(id cluster.NodeID) {
 	s.t.Helper()
 	status := s.Status(id)
-	demand := replica.Demand{Against: cluster.Suspicion{Leader: status.Leader, Term: status.Term}}
+	demand := cluster.Demand{Against: cluster.Suspicion{Leader: status.Leader, Term: status.Term}}
 	if err := s.Replica(id).Depose(s.t.Context(), demand); err != nil {
 		s.t.Fatal(err)
 	}

@@ -1,9 +1,9 @@
 package lifecycle
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -14,13 +14,12 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/frontend"
 	"dems/node"
+	"dems/node/offline"
 	"dems/test/faultnet"
+	"dems/test/internal/story"
 	"dems/test/testcluster"
 )
-
-func atLevel1(config *node.Config) { config.Level = cluster.Level1 }
 
 func (s *scenario) loseFolder(id cluster.NodeID) {
 	s.t.Helper()
@@ -34,15 +33,17 @@ func (s *scenario) loseFolder(id cluster.NodeID) {
 // Its log has a later term, so Raft alone would let n2 elect it.
 func TestFolderWithoutAnIDNeverLeads(t *testing.T) {
 	runWithNodes(t, 3, nil, func(s *scenario) {
-		other := testcluster.Start(s.t, testcluster.Config{Change: atLevel1})
-		// Each round writes an entry, and starts a new term.
-		for session := range uint64(4) {
-			other.OpenSession(session + 1)
+		other := testcluster.New(s.t, testcluster.Config{Change: new(testcluster.RaiseGate).Configure})
+		other.OldData(cluster.Level1).Write()
+		other.StartAll()
+		// Each round starts a new term, whose leader writes an entry.
+		for range 4 {
+			time.Sleep(time.Second)
 			if err := other.Node(other.WaitLeader()).Transfer(s.t.Context(), ""); err != nil {
 				s.t.Fatal(err)
 			}
 		}
-		other.OpenSession(9) // an entry in the last term; any unused number would do
+		time.Sleep(time.Second)
 		other.WaitEqual()
 		for _, id := range other.IDs() {
 			other.KillNode(id)
@@ -71,8 +72,7 @@ func TestFolderWithoutAnIDNeverLeads(t *testing.T) {
 // Only n2 can be elected, because n3 has missed a booking. Without topology.json, n2 has the cluster ID only in the
 // raise in its Raft log, and that has to be enough.
 func TestStoredRaiseIsEnoughToLead(t *testing.T) {
-	runWithNodes(t, 3, atLevel1, func(s *scenario) {
-		s.change(cluster.Change{Kind: cluster.Raise})
+	runFromLevel1(t, 3, nil, func(s *scenario) {
 		s.WaitEqual()
 		s.StopNode("n3")
 		s.book(s.core)
@@ -287,23 +287,13 @@ func TestCutOffLeaderBlamesNeitherItsAddressNorItsPeers(t *testing.T) {
 // Two nodes of a restored cluster lose their data. They now agree that they come from no backup, unlike n1. n1 must
 // still be reported as the survivor, the only node with data, and not as a node that was restored wrongly.
 func TestSurvivorOfARestoredCluster(t *testing.T) {
-	for name, change := range map[string]func(*node.Config){"level 1": atLevel1, "the highest level": nil} {
-		t.Run(name, func(t *testing.T) {
-			runWithNodes(t, 3, change, func(s *scenario) {
-				var saved bytes.Buffer
-				if err := s.core.Backup(s.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }); err != nil {
-					s.t.Fatal(err)
-				}
-				for _, id := range s.IDs() {
-					s.loseFolder(id)
-					if _, err := node.Restore(s.t.Context(), bytes.NewReader(saved.Bytes()), nil, s.Dir(id)); err != nil {
-						s.t.Fatal(err)
-					}
-				}
-				for _, id := range s.IDs() {
-					s.StartNode(id)
-				}
-				s.core = s.Core("fe2")
+	for _, level := range []cluster.Level{cluster.Level1, cluster.MaxLevel} {
+		t.Run(fmt.Sprint("a backup of level ", level), func(t *testing.T) {
+			story.Run(t, func(t *testing.T) {
+				s, old := newOld(t, 3, level, nil)
+				s.Restore(old.Backup())
+				s.StartAll()
+				s.core = s.Core("fe1")
 				s.book(s.core)
 				s.WaitEqual()
 
@@ -348,7 +338,7 @@ func TestRumouredNodeIsNotListed(t *testing.T) {
 func TestRecoverSaysThatTheNodeWasRemoved(t *testing.T) {
 	runWithNodes(t, 3, nil, func(s *scenario) {
 		s.remove("n3")
-		recovered, err := node.Recover(s.t.Context(), s.Dir("n3"), io.Discard)
+		recovered, err := offline.Recover(s.t.Context(), s.Dir("n3"), 0, io.Discard)
 		if err != nil || !strings.Contains(strings.Join(recovered.Notes, " "), "n3 was removed") {
 			s.t.Errorf("%q, %v", recovered.Notes, err)
 		}

@@ -87,10 +87,6 @@ func TestClusterWithoutCityLogs(t *testing.T) {
 		if coverage := s.inspect(s.takeBackup()).Coverage; !coverage.IsWhole() || coverage.Segments != 3 {
 			t.Errorf("a backup has %+v", coverage)
 		}
-		// See TestLevel1KeepsItsCityLogs for this warning. It must not appear while a new cluster is setting its level.
-		if strings.Contains(s.logged(), "at level 1") {
-			t.Error("a node warns of level 1")
-		}
 
 		off.restart(s, "n2", cityLogsOn)
 		s.awaitLogFile("n2", served)
@@ -148,23 +144,14 @@ func TestTrimWhileCityLogsAreOff(t *testing.T) {
 	})
 }
 
+// The city logs of level 1 are replicated data, so a node keeps them even if it writes no city logs.
 func TestLevel1KeepsItsCityLogs(t *testing.T) {
-	off := withoutCityLogs{}
-	configure := func(config *node.Config) {
-		if off.configure(config); !config.NoCityLogs { // a node can't be configured with both
-			atLevel1(config)
+	off := withoutCityLogs{"n3": true}
+	runFromLevel1(t, 3, off.configure, func(s *scenario) {
+		s.sealSegments(3)
+		if kept, err := os.ReadFile(s.level1File("n3")); bytes.Count(kept, []byte("\n")) != 2 { // the event and a booking
+			t.Errorf("the records of level 1 are %q: %v", kept, err)
 		}
-	}
-	runWithNodes(t, 3, configure, func(s *scenario) {
-		off.restart(s, "n3", cityLogsOff)
-		s.WaitReady("n3")
-		s.book(s.core)
-		s.WaitEqual()
-		if !strings.Contains(s.logged(), "at level 1 the city logs are replicated data") {
-			t.Error("the node does not say why it writes city logs")
-		}
-
-		s.raiseAndSealSegments()
 		if files := s.logFiles("n3"); len(files) > 0 {
 			t.Errorf("after the raise the node has %v", files)
 		}

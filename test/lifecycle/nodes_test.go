@@ -38,33 +38,6 @@ func TestGrowAndShrink(t *testing.T) {
 	})
 }
 
-func TestRaise(t *testing.T) {
-	level := cluster.Level1
-	runWithNodes(t, 3, func(config *node.Config) { config.Level = level }, func(s *scenario) {
-		level = 0 // the default, which means the highest level, but only for a new cluster
-		s.restartAll()
-		if status := s.core.Status(s.t.Context()); status.Level != cluster.Level1 || !status.ID.IsZero() {
-			s.t.Errorf("before the raise: %+v", status)
-		}
-		defer s.keepBooking()()
-
-		raise := cluster.Change{Kind: cluster.Raise}
-		s.expectRejected(putNode("n4", "n4:7000"), dems.UpgradeRequired, "demsctl cluster upgrade")
-		s.StopNode("n2")
-		s.expectRejected(raise, dems.UpgradeBlocked, "node n2 does not respond")
-		s.StartNode("n2")
-		s.awaitHealth()
-
-		s.change(raise)
-		first := s.core.Status(s.t.Context())
-		s.change(raise)
-		if again := s.core.Status(s.t.Context()); first.Level != cluster.MaxLevel || first.ID.IsZero() || again.ID != first.ID {
-			s.t.Errorf("after the raise: %+v, then %+v", first, again)
-		}
-		s.add("n4")
-	})
-}
-
 // TestNewNodeWaits starts a node before it is added, and with other cities than the cluster's.
 func TestNewNodeWaits(t *testing.T) {
 	otherCities := func(config *node.Config) {
@@ -131,32 +104,28 @@ func TestRefusedChanges(t *testing.T) {
 }
 
 func TestNodeOfAnotherCluster(t *testing.T) {
-	for name, level := range map[string]cluster.Level{"level 1": cluster.Level1, "level 2": cluster.Level2} {
-		alone := func(config *node.Config) {
-			if config.ID == "n4" {
-				config.Peers, config.Level = map[cluster.NodeID]string{"n4": "n4:7000"}, level
-			}
+	alone := func(config *node.Config) {
+		if config.ID == "n4" {
+			config.Peers = map[cluster.NodeID]string{"n4": "n4:7000"}
 		}
-		t.Run(name, func(t *testing.T) {
-			runWithNodes(t, 3, alone, func(s *scenario) {
-				s.Place("n4", "n4:7000")
-				s.StartNode("n4")
-				time.Sleep(2 * time.Second) // n4 bootstraps its own cluster
-				s.expectRejected(putNode("n4", "n4:7000"), dems.UnsafeChange, "another cluster")
-
-				// While n4 is down, the leader can't check it, and accepts the change. The clusters must still not
-				// merge.
-				s.StopNode("n4")
-				s.change(putNode("n4", "n4:7000"))
-				s.StartNode("n4")
-				time.Sleep(3 * time.Second)
-				if ours, theirs := s.Status("n1").Members, s.Status("n4").Members; len(ours) != 3 || len(theirs) != 1 {
-					s.t.Errorf("the clusters have %v and %v", ours, theirs)
-				}
-				s.book(s.core)
-			})
-		})
 	}
+	runWithNodes(t, 3, alone, func(s *scenario) {
+		s.Place("n4", "n4:7000")
+		s.StartNode("n4")
+		time.Sleep(2 * time.Second) // n4 bootstraps its own cluster
+		s.expectRejected(putNode("n4", "n4:7000"), dems.UnsafeChange, "another cluster")
+
+		// While n4 is down, the leader can't check it, and accepts the change. The clusters must still not
+		// merge.
+		s.StopNode("n4")
+		s.change(putNode("n4", "n4:7000"))
+		s.StartNode("n4")
+		time.Sleep(3 * time.Second)
+		if ours, theirs := s.Status("n1").Members, s.Status("n4").Members; len(ours) != 3 || len(theirs) != 1 {
+			s.t.Errorf("the clusters have %v and %v", ours, theirs)
+		}
+		s.book(s.core)
+	})
 }
 
 // TestFolderOfAnotherCluster starts n3 with the folder of another cluster's n3.

@@ -18,6 +18,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/node"
+	"dems/node/offline"
 	"dems/test/faultnet"
 	"dems/test/internal/story"
 )
@@ -43,17 +44,27 @@ const (
 	everyTime            = 1 << 30 // for plantBug
 )
 
-// startLastSeat starts that many nodes at level 5, the first that can refuse a command. The bug is a panic.
+// startLastSeat starts that many nodes. The bug is a panic.
 func startLastSeat(t *testing.T, nodes int) *lastSeat {
-	return startLastSeatWith(t, nodes, cluster.Level5, func(context.Context) { panic("planted") })
+	return startLastSeatWith(t, nodes, func(context.Context) { panic("planted") })
 }
 
-// startLastSeatWith also takes the level and the bug. The bug's context is cancelled when its node has failed.
-func startLastSeatWith(t *testing.T, nodes int, level cluster.Level, bug func(failed context.Context)) *lastSeat {
-	c := &lastSeat{t: t, failures: map[cluster.NodeID]int{}}
-	c.Cluster = story.Start(t, nodes, func(config *node.Config) {
+// startLastSeatWith also takes the bug. The bug's context is cancelled when its node has failed.
+func startLastSeatWith(t *testing.T, nodes int, bug func(failed context.Context)) *lastSeat {
+	c := newLastSeat(t, nodes, bug)
+	c.StartAll()
+	c.core = c.Core("fe1")
+	c.expect(dems.OK, c.adding())
+	c.WaitEqual()
+	return c
+}
+
+// newLastSeat is like startLastSeatWith, but starts no server, and doesn't add the event.
+func newLastSeat(t *testing.T, nodes int, bug func(failed context.Context)) *lastSeat {
+	id, _ := dems.ParseEventID("TORM100531")
+	c := &lastSeat{t: t, event: dems.EventKey{Type: dems.Seminar, ID: id}, failures: map[cluster.NodeID]int{}}
+	c.Cluster = story.New(t, nodes, func(config *node.Config) {
 		id := config.ID
-		config.Level = level
 		var failed context.Context
 		config.Applying = func(ctx context.Context, _ uint64) {
 			failed = ctx
@@ -70,13 +81,13 @@ func startLastSeatWith(t *testing.T, nodes int, level cluster.Level, bug func(fa
 			}
 		}
 	})
-
-	manager, _ := dems.ParseUserID("TORM0001")
-	id, _ := dems.ParseEventID("TORM100531")
-	c.core, c.event = c.Core("fe1"), dems.EventKey{Type: dems.Seminar, ID: id}
-	c.expect(dems.OK, dems.Command{Op: dems.AddEvent, By: manager, Event: c.event, Capacity: 1})
-	c.WaitEqual()
 	return c
+}
+
+// adding returns the command that creates the event.
+func (c *lastSeat) adding() dems.Command {
+	manager, _ := dems.ParseUserID("TORM0001")
+	return dems.Command{Op: dems.AddEvent, By: manager, Event: c.event, Capacity: 1}
 }
 
 func (c *lastSeat) takeFailure(id cluster.NodeID) bool {
@@ -183,7 +194,7 @@ func TestRefusedCommandNeverReturns(t *testing.T) {
 				c.WaitEqual()
 				wantDigest := c.Status("n2").Digest
 				c.KillNode("n2")
-				if got, err := node.Recover(t.Context(), c.Dir("n2"), io.Discard); err != nil || got.Head.ID.Digest != wantDigest {
+				if got, err := offline.Recover(t.Context(), c.Dir("n2"), 0, io.Discard); err != nil || got.Head.ID.Digest != wantDigest {
 					t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, wantDigest)
 				}
 			})
@@ -223,8 +234,8 @@ func TestRecoverDoesNotGuessWhetherACommandWasRefused(t *testing.T) {
 		time.Sleep(300 * time.Millisecond) // n3 hits the bug; the booking did not wait for it
 
 		c.KillNode("n3")
-		_, err := node.Recover(t.Context(), c.Dir("n3"), io.Discard)
-		if _, isObstacle := errors.AsType[*node.Obstacle](err); !isObstacle {
+		_, err := offline.Recover(t.Context(), c.Dir("n3"), 0, io.Discard)
+		if _, isObstacle := errors.AsType[*offline.Obstacle](err); !isObstacle {
 			t.Errorf("before the node knows: %v", err)
 		}
 
@@ -232,7 +243,7 @@ func TestRecoverDoesNotGuessWhetherACommandWasRefused(t *testing.T) {
 		c.StartNode("n3")
 		c.awaitIncarnations(1, 1, 1)
 		c.KillNode("n3")
-		if got, err := node.Recover(t.Context(), c.Dir("n3"), io.Discard); err != nil || got.Bookings != 1 {
+		if got, err := offline.Recover(t.Context(), c.Dir("n3"), 0, io.Discard); err != nil || got.Bookings != 1 {
 			t.Errorf("afterwards: %d bookings, %v", got.Bookings, err)
 		}
 	})
@@ -251,8 +262,8 @@ func TestRecoverStopsWhereItsNodeWaitsForPeers(t *testing.T) {
 		c.StartNode("n3")
 		time.Sleep(10 * time.Second)
 		c.KillNode("n3")
-		_, err := node.Recover(t.Context(), c.Dir("n3"), io.Discard)
-		if _, isObstacle := errors.AsType[*node.Obstacle](err); !isObstacle {
+		_, err := offline.Recover(t.Context(), c.Dir("n3"), 0, io.Discard)
+		if _, isObstacle := errors.AsType[*offline.Obstacle](err); !isObstacle {
 			t.Errorf("recover does not stop at the refused command: %v", err)
 		}
 	})
@@ -312,7 +323,7 @@ func TestRecoverKnowsARefusalThatTheLogHasLost(t *testing.T) {
 		if err = errors.Join(err, os.WriteFile(path, damaged, 0o600)); err != nil || bytes.Equal(data, damaged) {
 			t.Fatalf("raft.db is not damaged: %v", err)
 		}
-		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Head.ID.Digest != wantDigest {
+		if got, err := offline.Recover(t.Context(), c.Dir("n1"), 0, io.Discard); err != nil || got.Head.ID.Digest != wantDigest {
 			t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, wantDigest)
 		}
 	})
@@ -335,7 +346,7 @@ func TestRecoverKnowsARefusalThatAnOlderLogLacks(t *testing.T) {
 			t.Fatal(err)
 		}
 		// X's booking is refused, and Y's isn't in the older log.
-		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Bookings != 0 {
+		if got, err := offline.Recover(t.Context(), c.Dir("n1"), 0, io.Discard); err != nil || got.Bookings != 0 {
 			t.Errorf("%d bookings, %v", got.Bookings, err)
 		}
 	})
@@ -359,7 +370,7 @@ func TestRefusalsOfAnotherFolderCountForNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Head.ID.Digest != wantDigest {
+		if got, err := offline.Recover(t.Context(), c.Dir("n1"), 0, io.Discard); err != nil || got.Head.ID.Digest != wantDigest {
 			t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, wantDigest)
 		}
 		c.StartNode("n1")

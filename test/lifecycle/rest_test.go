@@ -7,13 +7,11 @@ import (
 	"testing"
 
 	"dems"
-	"dems/cluster"
 	"dems/frontend/rest"
-	"dems/node"
 )
 
 func TestOtherFrontEndServesANewCityAtOnce(t *testing.T) {
-	runWithNodes(t, 3, func(config *node.Config) { config.Level = cluster.Level1 }, func(s *scenario) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		other := s.Core("fe2")
 		s.book(other) // fe2 has now seen the cluster without the new city
 		first, second := rest.NewHandler(s.core, rest.Config{}), rest.NewHandler(other, rest.Config{})
@@ -32,7 +30,6 @@ func TestOtherFrontEndServesANewCityAtOnce(t *testing.T) {
 		}
 
 		expect(http.StatusBadRequest, second, "GET", "/v1/events/seminar", "") // the user's city, VAN, doesn't exist yet
-		expect(http.StatusOK, first, "POST", "/v1/cluster/upgrade", "")
 		expect(http.StatusCreated, first, "PUT", "/v1/cities/VAN", `{"name":"Vancouver"}`)
 		expect(http.StatusOK, second, "GET", "/v1/events?city=VAN", "")
 		expect(http.StatusOK, second, "GET", "/v1/logs/VAN", "")

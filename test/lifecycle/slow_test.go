@@ -18,14 +18,36 @@ import (
 // hang and exits (bugs.StepLimit). After two such exits, the node reports stuck, and keeps trying with longer limits.
 func slowly(failed context.Context) { wait.For(failed, 40*time.Second) }
 
-// sellToX has X book, cancel and book again, so the log has several entries that can be slow.
-func (c *lastSeat) sellToX() {
+// sellToX has X book, cancel and book again through do, so the log has several entries that can be slow.
+func (c *lastSeat) sellToX(do func(dems.Command)) {
 	for i, op := range []dems.Op{dems.BookEvent, dems.CancelEvent, dems.BookEvent} {
 		command := c.booking(customerX)
 		command.Op, command.Key = op, fmt.Sprint("step-", i)
-		c.expect(dems.OK, command)
+		do(command)
 	}
+}
+
+// soldAtTheFloor returns a running cluster that has sold the seat to X.
+func soldAtTheFloor(t *testing.T, nodes int) *lastSeat {
+	c := startLastSeatWith(t, nodes, slowly)
+	c.sellToX(func(command dems.Command) { c.expect(dems.OK, command) })
 	c.WaitEqual()
+	return c
+}
+
+// soldAtLevel4 is like soldAtTheFloor, but the entries are from before the raise, at a level that cannot refuse commands.
+func soldAtLevel4(t *testing.T, nodes int) *lastSeat {
+	c := newLastSeat(t, nodes, slowly)
+	old := c.OldData(cluster.Level4)
+	old.Do(c.adding())
+	c.sellToX(func(command dems.Command) { old.Do(command) })
+	old.Write()
+
+	c.StartAll()
+	c.core = c.Core("fe1")
+	c.expect(dems.EventFull, c.booking(customerY+1))
+	c.WaitEqual()
+	return c
 }
 
 // superviseUntilStuck supervises some nodes until each shows the problem stuck.
@@ -55,11 +77,10 @@ func isTrying(problems cluster.Problems) bool {
 // stuck. Afterwards, no node may have been replaced, and X must still have the seat.
 func withSlowReplay(t *testing.T, test func(c *lastSeat)) {
 	for _, nodes := range []int{1, 3} {
-		for _, level := range []cluster.Level{cluster.Level4, cluster.MaxLevel} { // level 4 can't refuse commands yet
-			t.Run(fmt.Sprintf("%d nodes at level %d", nodes, level), func(t *testing.T) {
+		for name, sold := range map[string]func(*testing.T, int) *lastSeat{"level 4": soldAtLevel4, "the floor": soldAtTheFloor} {
+			t.Run(fmt.Sprintf("%d nodes with entries of %s", nodes, name), func(t *testing.T) {
 				story.Run(t, func(t *testing.T) {
-					c := startLastSeatWith(t, nodes, level, slowly)
-					c.sellToX()
+					c := sold(t, nodes)
 					c.plantBug(everyTime, c.IDs()...)
 					c.restartAll()
 					c.superviseUntilStuck(c.IDs()...)
@@ -96,7 +117,7 @@ func TestSameProgramTriesASlowEntryAgain(t *testing.T) {
 // therefore needs n3. When n3 returns, n1 and n2 have to abandon their long attempts, and refuse the command.
 func TestLongTryEndsForARefusal(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := startLastSeatWith(t, 3, cluster.MaxLevel, hanging)
+		c := startLastSeatWith(t, 3, hanging)
 		c.KillNode("n3")
 		c.plantBug(everyTime, c.IDs()...)
 		_, _ = story.Ask(c.core, 5*time.Second, c.booking(customerX)) // times out

@@ -14,6 +14,7 @@ import (
 	"dems/cluster"
 	"dems/internal/stored/memberfile"
 	"dems/node"
+	"dems/node/offline"
 	"dems/test/internal/story"
 	"dems/transport"
 )
@@ -92,7 +93,7 @@ func (s *scenario) restoreAsSingleNode(saved []byte, address, path string) *scen
 	alone.Forget("n3")
 	alone.Place("n1", address)
 	alone.Reconfigure("n1")
-	if _, err := node.Restore(s.t.Context(), bytes.NewReader(saved), nil, alone.Dir("n1")); err != nil {
+	if _, err := offline.Restore(s.t.Context(), bytes.NewReader(saved), nil, alone.Dir("n1")); err != nil {
 		s.t.Fatal(err)
 	}
 	alone.StartNode("n1")
@@ -189,7 +190,7 @@ func TestReturningZoneRaisesTheAlarm(t *testing.T) {
 
 // pretender is a fake node that implements only Status.
 type pretender struct {
-	cluster.Replica
+	transport.Handler
 	status cluster.NodeStatus
 }
 

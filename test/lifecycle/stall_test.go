@@ -18,17 +18,6 @@ func (s *scenario) missOnePoll(id cluster.NodeID) {
 	}
 }
 
-func TestRaiseWaitsForAStalledNode(t *testing.T) {
-	runWithNodes(t, 3, atLevel1, func(s *scenario) {
-		_, stalled, _ := s.roles()
-		s.missOnePoll(stalled)
-
-		s.change(raiseTo(cluster.Level2))
-
-		s.expectLevel(cluster.Level2)
-	})
-}
-
 func TestRemovalWaitsForAStalledNode(t *testing.T) {
 	runWithNodes(t, 3, nil, func(s *scenario) {
 		_, stalled, leaving := s.roles()

@@ -14,8 +14,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/node"
 	"dems/node/storage"
+	"dems/test/internal/story"
 )
 
 var (
@@ -54,41 +54,60 @@ func (s *scenario) scan(ticket dems.Ticket, want dems.Code) {
 }
 
 func TestCodesSurviveARestoreAndAreNotIssuedAgain(t *testing.T) {
-	testCodesAfterRestore(t, cluster.Level8)
-}
-
-func TestNumbersAreNotIssuedAgainAfterARestore(t *testing.T) {
-	testCodesAfterRestore(t, cluster.Level9)
-}
-
-// testCodesAfterRestore restores a backup of the given level twice. Only below level 9 are ticket numbers reused.
-func testCodesAfterRestore(t *testing.T, level cluster.Level) {
-	runWithNodes(t, 1, func(config *node.Config) { config.Level = level }, func(s *scenario) {
+	runWithNodes(t, 1, nil, func(s *scenario) {
 		used, unused := s.sell("used"), s.sell("unused")
 		s.scan(used, dems.OK)
-		saved, booked := s.takeBackup(), s.booked
-
-		s.book(s.core) // as restore does, so that the next ticket has the same number everywhere
-		issued := []dems.Ticket{s.sell("later")}
-		for range 2 {
-			s.booked = booked
-			s = s.restore(saved, 1)
-			s.scan(used, dems.AlreadyCheckedIn)
-			s.scan(unused, dems.OK)
-
-			again := s.sell("later")
-			for _, former := range issued {
-				if isReused := former.Number == again.Number; isReused != (level == cluster.Level8) || former.Code == again.Code {
-					s.t.Errorf("ticket %d follows the lost %d, with the same code: %v", again.Number, former.Number, former.Code == again.Code)
-				}
-				s.scan(former, dems.UnknownTicket)
-			}
-
-			s.restartAll()
-			s.scan(again, dems.OK)
-			issued = append(issued, again)
-		}
+		s.expectTicketsAfterRestores(s.takeBackup(), used, unused)
 	})
+}
+
+func TestCodesOfAnOldBackupSurviveTheRaise(t *testing.T) {
+	for _, level := range []cluster.Level{cluster.Level3, cluster.Level8, cluster.Level9} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			story.Run(t, func(t *testing.T) {
+				s, old := newOld(t, 1, level, nil)
+				sell := func(id string) dems.Ticket {
+					s.booked++
+					return old.Do(ordering(id, noHold, event)).Order.Items[0].Tickets[0]
+				}
+				used, unused := sell("used"), sell("unused")
+				old.Do(dems.Command{Op: dems.CheckIn, By: gate, Event: event, Code: used.Code})
+				old.Write()
+				s.open()
+				s.scan(used, dems.AlreadyCheckedIn)
+				s.scan(unused, dems.OK)
+
+				s.expectTicketsAfterRestores(old.Backup(), used, unused)
+			})
+		})
+	}
+}
+
+// expectTicketsAfterRestores sells a ticket, which the backup saved lacks, and then restores that backup twice. Its
+// tickets used and unused must stay as they are. No code of a lost ticket may be issued again, and its number only
+// if the backup is from before level 9, from which a restore skips numbers.
+func (s *scenario) expectTicketsAfterRestores(saved []byte, used, unused dems.Ticket) {
+	booked, reusesNumbers := s.booked, s.inspect(saved).Level < cluster.Level9
+	s.book(s.core) // as restore does, so that the next ticket would have the same number everywhere
+	issued := []dems.Ticket{s.sell("later")}
+	for range 2 {
+		s.booked = booked
+		s = s.restore(saved, 1)
+		s.scan(used, dems.AlreadyCheckedIn)
+		s.scan(unused, dems.OK)
+
+		again := s.sell("later")
+		for _, former := range issued {
+			if (former.Number == again.Number) != reusesNumbers || former.Code == again.Code {
+				s.t.Errorf("ticket %d follows the lost %d, with the same code: %v", again.Number, former.Number, former.Code == again.Code)
+			}
+			s.scan(former, dems.UnknownTicket)
+		}
+
+		s.restartAll()
+		s.scan(again, dems.OK)
+		issued = append(issued, again)
+	}
 }
 
 func TestCodesAreNotIssuedAgainAfterFoldersGoBack(t *testing.T) {
@@ -121,18 +140,22 @@ func TestCodesAreNotIssuedAgainAfterFoldersGoBack(t *testing.T) {
 
 func TestEachClusterHasItsOwnCodes(t *testing.T) {
 	t.Parallel()
-	for _, level := range []cluster.Level{cluster.Level2, cluster.Level3} { // raised, or founded
+	for name, begin := range map[string]func(*testing.T) *scenario{
+		"a new cluster": func(t *testing.T) *scenario { return start(t, 1, nil) },
+		"equal data of level 2, which has no codes": func(t *testing.T) *scenario {
+			s, old := newOld(t, 1, cluster.Level2, nil)
+			old.Write()
+			s.open()
+			return s
+		},
+	} {
 		var tickets [2]dems.Ticket
 		for i := range tickets {
-			synctest.Test(t, func(t *testing.T) {
-				s := start(t, 1, func(config *node.Config) { config.Level = level })
-				s.change(raiseTo(cluster.Level3))
-				tickets[i] = s.sell("first")
-			})
+			synctest.Test(t, func(t *testing.T) { tickets[i] = begin(t).sell("first") })
 		}
 
 		if tickets[0].Number != tickets[1].Number || tickets[0].Code == tickets[1].Code {
-			t.Errorf("from level %d: %+v", level, tickets)
+			t.Errorf("%s: %+v", name, tickets)
 		}
 	}
 }
@@ -141,7 +164,6 @@ func TestReleasedBookingsBecomeTickets(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := startReleased(t, cluster.Level2)
-		s.change(raiseTo(cluster.Level3))
 
 		customer, _ := dems.ParseUserID("MTLC0005") // has one booking in the fixtures
 		reply, err := ask(s.core, dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer})

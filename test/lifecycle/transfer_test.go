@@ -10,7 +10,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/wait"
 	"dems/node"
 	"dems/test/faultnet"
 	"dems/test/race"
@@ -267,17 +266,7 @@ func TestFailedTransferAdmitsADeposal(t *testing.T) {
 	runWithFaultyLeaders(t, 3, func(f *faultyLeaders) {
 		leader, preferred, wanted := f.roles()
 		f.Node(leader).Serve(refusingLeader{f.Node(leader).Node})
-
-		// The wrapper lacks the calls for a deposal, so the next leader gets it only after its election.
-		next := f.Node(preferred)
-		go func() {
-			for ctx := f.t.Context(); wait.For(ctx, 100*time.Microsecond); {
-				if status, _ := next.Status(ctx); status.Leader == preferred {
-					next.Serve(refusingLeader{next.Node})
-					return
-				}
-			}
-		}()
+		f.Node(preferred).Serve(refusingLeader{f.Node(preferred).Node})
 
 		// unsafe_change would say that the leader has not changed.
 		if err := f.transfer(wanted); dems.CodeOf(err) != dems.Indeterminate || f.WaitLeader() != preferred {

@@ -19,13 +19,6 @@ import (
 
 var cut = faultnet.Link{Cut: true}
 
-// atLowestAndHighestLevel runs a test with a cluster of three nodes at level 1 and at the highest one.
-func atLowestAndHighestLevel(t *testing.T, test func(*scenario)) {
-	t.Parallel()
-	t.Run("level 1", func(t *testing.T) { runWithNodes(t, 3, atLevel1, test) })
-	t.Run("the highest level", func(t *testing.T) { runWithNodes(t, 3, nil, test) })
-}
-
 // copyCluster copies all data directories, as an operator might for a rehearsal, and starts a front end for the copies,
 // but no node. Their addresses are rehearsal-n1:7000 and so on. A customer keeps trying to book there, and must never
 // succeed.
@@ -84,7 +77,7 @@ func (s *scenario) expectRunning(id cluster.NodeID) {
 func TestCopiesOfARunningClusterStop(t *testing.T) {
 	for name, apart := range map[string]time.Duration{"at once": 0, "2 s apart": 2 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			atLowestAndHighestLevel(t, func(s *scenario) {
+			runWithNodes(t, 3, nil, func(s *scenario) {
 				check := s.undisturbed()
 				copied := s.copyCluster()
 				for _, id := range copied.IDs() {
@@ -110,7 +103,7 @@ func TestCopiesOfARunningClusterStop(t *testing.T) {
 func TestOneCopiedFolderStops(t *testing.T) {
 	for name, own := range map[string]string{"own address": "rehearsal-n2:7000", "same flags": "n2:7000"} {
 		t.Run(name, func(t *testing.T) {
-			atLowestAndHighestLevel(t, func(s *scenario) {
+			runWithNodes(t, 3, nil, func(s *scenario) {
 				for range bookingsForASnapshot {
 					s.book(s.core)
 				}
@@ -129,7 +122,7 @@ func TestOneCopiedFolderStops(t *testing.T) {
 }
 
 func TestCopyWaitsWhileItsOriginalIsDown(t *testing.T) {
-	atLowestAndHighestLevel(t, func(s *scenario) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		copied := s.copyCluster()
 		s.StopNode("n2")
 		s.book(s.core)
@@ -288,7 +281,7 @@ func TestRestartWaitsForNoTwin(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			atLowestAndHighestLevel(t, func(s *scenario) {
+			runWithNodes(t, 3, nil, func(s *scenario) {
 				s.StopNode("n2")
 				prepare(s)
 				s.StartNode("n2")
@@ -308,7 +301,7 @@ func TestRestartWaitsForNoTwin(t *testing.T) {
 
 // TestAddressesChangeOneAfterTheOther restarts each node with the future addresses of all.
 func TestAddressesChangeOneAfterTheOther(t *testing.T) {
-	atLowestAndHighestLevel(t, func(s *scenario) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		for _, id := range s.IDs() {
 			s.Place(id, "new-"+s.Address(id))
 		}

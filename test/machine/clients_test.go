@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"dems"
-	"dems/cluster"
 	"dems/test/fakecluster"
 	"dems/test/internal/harness"
 )
@@ -70,10 +69,7 @@ func TestGeneratedClients(t *testing.T) {
 
 // frontEndWithAnEvent starts a front end where seminar/TORM100519 can be booked.
 func frontEndWithAnEvent(t *testing.T) *fakecluster.FrontEnd {
-	nodes, frontEnd := fakecluster.New(t)
-	_, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise, Level: cluster.MaxLevel})
-	harness.MustSucceed(t, err)
-
+	_, frontEnd := fakecluster.New(t)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, frontEnd.URL+"/v1/events/seminar/TORM100519",
 		strings.NewReader(`{"capacity":2}`))
 	if err != nil {

@@ -40,16 +40,20 @@ func TestPlantedMissingSyncs(t *testing.T) {
 func losePowerWith(t *testing.T, bug planted.Bug) error {
 	c := newPowerCluster(t, "DEMS_BUG="+string(bug))
 	defer c.Close()
+	if bug == planted.UnsyncedCityLog { // only the city logs of level 1 are state
+		c.bootstrapAtLevel1()
+	}
 	for _, name := range c.Nodes {
 		c.Programs[name] = harness.DemsdWith(t, planted.Edits...)
 	}
 	if bug != planted.UnsyncedLog { // the other bugs are checked after a snapshot
 		c.Environment = append(c.Environment, frequentSnapshots...)
 	}
-	if bug == planted.UnsyncedCityLog { // from level 2 on, nothing depends on these files
-		c.Environment = append(c.Environment, "DEMSD_LEVEL=1")
+	if c.load == nil {
+		c.bootstrap()
+	} else {
+		harness.MustSucceed(t, c.powerOn(c.Nodes...))
 	}
-	c.bootstrap()
 
 	if bug == planted.UnsyncedLog {
 		// Freezing a disk flushes it. So the nodes have a valid log to restart from, which lacks only the later writes.
@@ -58,13 +62,9 @@ func losePowerWith(t *testing.T, bug planted.Bug) error {
 			thaw()
 		}
 		c.startLoad()
+		c.cutAllPower()
 	} else {
-		c.startLoad()
-		for _, name := range c.Nodes {
-			c.waitSnapshot(name, completeSnapshot)
-		}
+		c.cutPowerAfterSnapshots()
 	}
-
-	c.cutAllPower()
 	return c.checkRecovery()
 }

@@ -115,6 +115,24 @@ func TestPowerLossDuringReplacement(t *testing.T) {
 	}
 }
 
+// TestPowerLossAfterRaise cuts the power as soon as a cluster with data of level 1 has taken snapshots at the floor.
+// Nothing can then write the city logs of level 1 again.
+func TestPowerLossAfterRaise(t *testing.T) {
+	t.Parallel()
+	c := newPowerCluster(t)
+	c.bootstrapAtLevel1()
+
+	c.Environment = append(c.Environment, frequentSnapshots...)
+	harness.MustSucceed(t, c.powerOn(c.Nodes...))
+	c.cutPowerAfterSnapshots()
+
+	// expectRecovery would reject the responses of level 1, which have fewer fields.
+	harness.MustSucceed(t, c.checkRecovery())
+	c.WaitEqual(30 * time.Second)
+	c.SaveBackup(filepath.Join(t.TempDir(), "backup")) // checks that all history is there, with its digests
+	c.ExpectNoAccusations()
+}
+
 // powerCluster is a cluster whose nodes have a disk each, and a load that remembers every answer.
 type powerCluster struct {
 	*harness.ProcessCluster
@@ -144,6 +162,33 @@ func (c *powerCluster) bootstrap() {
 	c.T.Helper()
 	harness.MustSucceed(c.T, c.powerOn(c.Nodes...))
 	c.load = harness.NewKeptTraffic(c.T, harness.TrafficWriters, c.REST())
+}
+
+// bootstrapAtLevel1 has the last release sell at level 1, and cuts the power before it takes a snapshot. So the next
+// nodes that start have to write the city logs again.
+func (c *powerCluster) bootstrapAtLevel1() {
+	c.T.Helper()
+	environment, released := c.Environment, filepath.Join(harness.ReleasedPrograms(c.T, harness.LastRelease), "demsd")
+	c.Environment = []string{harness.DefaultElectionTimeout, "DEMSD_LEVEL=1"}
+	for _, name := range c.Processes() {
+		c.Programs[name] = released
+	}
+
+	c.bootstrap()
+	c.startLoad()
+	c.cutAllPower()
+	c.Environment = environment
+	clear(c.Programs)
+}
+
+// cutPowerAfterSnapshots starts the load, and cuts the power once every node has taken a snapshot.
+func (c *powerCluster) cutPowerAfterSnapshots() {
+	c.T.Helper()
+	c.startLoad()
+	for _, name := range c.Nodes {
+		c.waitSnapshot(name, completeSnapshot)
+	}
+	c.cutAllPower()
 }
 
 // startLoad starts the load, which runs until cutAllPower.
@@ -251,7 +296,7 @@ func (c *powerCluster) checkCityLog() error {
 	}
 
 	for _, name := range c.Nodes {
-		log, _ := os.ReadFile(filepath.Join(c.MountPoint(name), "logs", "TOR.log")) // a missing file has no records
+		log, _ := os.ReadFile(filepath.Join(c.MountPoint(name), storage.Level1Folder, "TOR.log")) // a missing file has no records
 		kept = max(kept, uint64(bytes.Count(log, []byte("\n"))))
 	}
 	if kept < counted {

@@ -64,9 +64,9 @@ copy_again
 diff --recursive intact "$vault"
 `
 	var steps []string
-	for _, b := range readPage(t, "docs/operating/backup-and-recovery.md").blocks {
-		if b.value == t.Name() {
-			steps = append(steps, strings.Join(b.lines, "\n"))
+	for _, b := range readPage(t, "docs/operating/backup-and-recovery.md").Blocks {
+		if b.Value == t.Name() {
+			steps = append(steps, strings.Join(b.Lines, "\n"))
 		}
 	}
 	if len(steps) != 2 {
@@ -74,7 +74,7 @@ diff --recursive intact "$vault"
 	}
 
 	functions := "copy_again() {\n" + steps[0] + "\n}\nlist_differences() {\n" + steps[1] + "\n}\n"
-	harness.MustSucceed(t, newShell(t).run(damage+functions+"copy_again"+check))
+	harness.MustSucceed(t, newShell(t).Run(damage+functions+"copy_again"+check))
 }
 
 // TestExamples follows this page on a server that has sold a seat after its whole disk was rolled back.
@@ -96,12 +96,12 @@ diff /dev/null <(find mnt -type l)`
 		"systemctl --root /mnt", `command systemctl --root "$PWD/mnt"`,
 		"<!-- test: choose_history -->\n\n   ```sh", "```sh not-run=unnecessary",
 	).Replace(read(t, rolledBackPage))
-	harness.MustSucceed(t, newShell(t).run(before+scriptOf(t, page)+after))
+	harness.MustSucceed(t, newShell(t).Run(before+scriptOf(t, page)+after))
 }
 
 // The backups survive this rollback, so they raise the alarm. The page's last hidden step expects it to have cleared.
 func TestRolledBackDataDirectoryRaisesTheAlarm(t *testing.T) {
 	t.Parallel()
 	page := strings.Replace(read(t, rolledBackPage), "127.0.0.1:7000 -->", "127.0.0.1:7000; eventually has_alarm -->", 1)
-	harness.MustSucceed(t, newShell(t).run("rolled_back=var/lib/dems\n"+scriptOf(t, page)))
+	harness.MustSucceed(t, newShell(t).Run("rolled_back=var/lib/dems\n"+scriptOf(t, page)))
 }

@@ -11,7 +11,7 @@ import (
 func TestIndexListsEveryDecision(t *testing.T) {
 	const index = "docs/internals/decisions/README.md"
 
-	listed := readPage(t, index).links()
+	listed := links(readPage(t, index))
 	decisions := 0
 	for _, name := range pagePaths(t) {
 		if path.Dir(name) != path.Dir(index) || name == index {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"dems/test/internal/pages"
 	"unicode/utf8"
 )
 
@@ -33,7 +35,7 @@ func follow(t *testing.T, target string) error {
 		return err
 	}
 
-	for _, line := range readPage(t, name).prose {
+	for _, line := range readPage(t, name).Prose {
 		match := heading.FindStringSubmatch(line)
 		if match != nil && anchor(match[1]) == wanted {
 			return nil
@@ -42,16 +44,16 @@ func follow(t *testing.T, target string) error {
 	return fmt.Errorf("%s has no heading for #%s", name, wanted)
 }
 
-// links returns the targets of a page's links within the checkout, as paths from the root.
-func (p page) links() []string {
+// links returns the targets of the links of p within the checkout, as paths from the root.
+func links(p pages.Page) []string {
 	var targets []string
-	for _, match := range link.FindAllStringSubmatch(strings.Join(p.prose, "\n"), -1) {
+	for _, match := range link.FindAllStringSubmatch(strings.Join(p.Prose, "\n"), -1) {
 		target := match[1]
 		switch {
 		case strings.HasPrefix(target, "#"):
-			targets = append(targets, p.path+target)
+			targets = append(targets, p.Path+target)
 		case !strings.Contains(target, "://"):
-			targets = append(targets, path.Join(path.Dir(p.path), target))
+			targets = append(targets, path.Join(path.Dir(p.Path), target))
 		}
 	}
 	return targets
@@ -59,7 +61,7 @@ func (p page) links() []string {
 
 func TestLinks(t *testing.T) {
 	for _, name := range pagePaths(t) {
-		for _, target := range readPage(t, name).links() {
+		for _, target := range links(readPage(t, name)) {
 			err := follow(t, target)
 			if err != nil {
 				t.Errorf("%s: %v", name, err)
@@ -88,7 +90,7 @@ func TestPathsOfPages(t *testing.T) {
 
 func TestIndexListsEveryPage(t *testing.T) {
 	const index = "docs/README.md"
-	listed := readPage(t, index).links()
+	listed := links(readPage(t, index))
 
 	for _, name := range pagePaths(t) {
 		found := slices.Contains(listed, name) || slices.Contains(listed, path.Dir(name))
@@ -108,9 +110,9 @@ func TestNamedTestsExist(t *testing.T) {
 	}
 
 	for _, name := range pagePaths(t) {
-		for _, b := range readPage(t, name).blocks {
-			if b.mark == "tested-by" && !strings.Contains(tests.String(), "\nfunc "+b.value+"(") {
-				t.Errorf("%s:%d: there is no test %s", name, b.line, b.value)
+		for _, b := range readPage(t, name).Blocks {
+			if b.Mark == "tested-by" && !strings.Contains(tests.String(), "\nfunc "+b.Value+"(") {
+				t.Errorf("%s:%d: there is no test %s", name, b.Line, b.Value)
 			}
 		}
 	}

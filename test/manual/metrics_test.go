@@ -29,7 +29,7 @@ var metricLabelValues = [][3]string{
 func writeMetrics(t *testing.T, d *document) {
 	s := newShell(t)
 	// start_cluster is in testdata/helpers.sh. It leaves a token's Authorization header in the file "header".
-	err := s.run(`start_cluster --metrics-listen 127.0.0.1:9001
+	err := s.Run(`start_cluster --metrics-listen 127.0.0.1:9001
 		curl -sS -H @header http://127.0.0.1:8080/metrics >"$SCRATCH/frontend"
 		curl -sS http://127.0.0.1:9001/metrics >"$SCRATCH/node"`)
 	if err != nil {
@@ -56,7 +56,7 @@ func writeMetrics(t *testing.T, d *document) {
 		d.row(row[:]...)
 	}
 
-	frontEnd, node := parseScrape(s.file("frontend")), parseScrape(s.file("node"))
+	frontEnd, node := parseScrape(s.File("frontend")), parseScrape(s.File("node"))
 	inBoth := func(m metric) bool { return slices.Contains(frontEnd, m) && slices.Contains(node, m) }
 	writeMetricTable(d, "Front end and node", frontEnd, inBoth)
 	writeMetricTable(d, "Front end", frontEnd, func(m metric) bool { return !inBoth(m) })

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dems/test/internal/harness"
+	"dems/test/internal/pages"
 	"dems/test/testmail"
 )
 
@@ -22,9 +23,9 @@ func section(t *testing.T, name, heading string) string {
 
 // scriptOf returns the script of a page that consists of parts.
 func scriptOf(t *testing.T, parts ...string) string {
-	p, err := parsePage(t.Name(), strings.Join(parts, "\n"))
+	p, err := pages.Parse(t.Name(), strings.Join(parts, "\n"))
 	harness.MustSucceed(t, err)
-	return p.script()
+	return p.Script()
 }
 
 // TestPurgeOfOneServer follows purge.md on a single server that sends email. TestExamples follows it on three.
@@ -39,7 +40,7 @@ func TestPurgeOfOneServer(t *testing.T) {
 		`<!-- test: expect_purged first; prints '"state": ?"on"' demsctl mail status -o json -->`)
 
 	s := newShell(t)
-	harness.MustSucceed(t, s.run(s.setMailServer(testmail.Start(t, testmail.Config{}))+script))
+	harness.MustSucceed(t, s.Run(setMailServer(s, testmail.Start(t, testmail.Config{}))+script))
 }
 
 // TestPurgeOfManualCluster follows the restore to which purge.md refers for a manually deployed cluster.
@@ -61,5 +62,5 @@ for dir in data/n?; do grep --recursive Qzkept $dir; done
 diff /dev/null <(grep --recursive --files-with-matches Qzerased .)
 `
 	restore := section(t, "docs/operating/restore.md", "## Restore a manually deployed cluster")
-	harness.MustSucceed(t, newShell(t).run(before+scriptOf(t, strings.Replace(restore, "start_cluster; ", "", 1))+after))
+	harness.MustSucceed(t, newShell(t).Run(before+scriptOf(t, strings.Replace(restore, "start_cluster; ", "", 1))+after))
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"dems/test/internal/pages"
 	"dems/test/testmail"
 )
 
@@ -13,8 +14,8 @@ import (
 // checks how DEMS responds to each.
 func TestMistakesOnOneServer(t *testing.T) {
 	t.Parallel()
-	script := readPage(t, "docs/box-office/going-live.md").script() + read(t, "test/manual/testdata/slips.sh")
-	if err := newShell(t).run(script); err != nil {
+	script := readPage(t, "docs/box-office/going-live.md").Script() + read(t, "test/manual/testdata/slips.sh")
+	if err := newShell(t).Run(script); err != nil {
 		t.Error(err)
 	}
 }
@@ -35,28 +36,28 @@ func TestSettingsForAccounts(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	server := testmail.Start(t, testmail.Config{})
-	if err := s.run(setUpMachines(t) + s.setMailServer(server) + read(t, "test/manual/testdata/accounts.sh")); err != nil {
+	if err := s.Run(setUpMachines(t) + setMailServer(s, server) + read(t, "test/manual/testdata/accounts.sh")); err != nil {
 		t.Error(err)
 	}
 }
 
-// setMailServer returns a command that sets $SMTP to the URL of server.
-func (s *shell) setMailServer(server *testmail.Server) string {
+// setMailServer returns a command for s that sets $SMTP to the URL of server.
+func setMailServer(s *pages.Shell, server *testmail.Server) string {
 	port := server.URL[strings.LastIndexByte(server.URL, ':')+1:]
-	s.ports[port] = port // withFreePorts would replace it
+	s.KeepPort(port)
 	return "SMTP=" + server.URL + "\n"
 }
 
 // runOnServers runs the file script on the machines of servers.md.
 func runOnServers(t *testing.T, script string) {
 	t.Parallel()
-	if err := newShell(t).run(setUpMachines(t) + read(t, script)); err != nil {
+	if err := newShell(t).Run(setUpMachines(t) + read(t, script)); err != nil {
 		t.Error(err)
 	}
 }
 
 // setUpMachines returns the first command of servers.md, a hidden step that simulates machines; see testdata/servers.sh.
 func setUpMachines(t *testing.T) string {
-	command, _, _ := strings.Cut(strings.TrimSpace(readPage(t, "docs/operating/servers.md").script()), "\n")
+	command, _, _ := strings.Cut(strings.TrimSpace(readPage(t, "docs/operating/servers.md").Script()), "\n")
 	return command + "\n"
 }

@@ -5,6 +5,9 @@ package manual
 import (
 	"strings"
 	"testing"
+
+	"dems/test/internal/harness"
+	"dems/test/internal/pages"
 )
 
 // readmeAndTour is the name of the page that TestTourAfterReadme assembles.
@@ -20,12 +23,14 @@ func TestTourAfterReadme(t *testing.T) {
 	const readmeClusterRuns = `prints TORM100501 demsctl --endpoint http://127.0.0.1:8080 --user MTLC0001 schedule`
 
 	readme := strings.ReplaceAll(read(t, "README.md"), "TORM100549", "TORM100501") // from 10 May 2049 to 10 May 2001
-	p, err := parsePage(readmeAndTour, readme+read(t, "docs/tour.md")+"\n<!-- test: "+readmeClusterRuns+" -->\n")
+	p, err := pages.Parse(readmeAndTour, readme+read(t, "docs/tour.md")+"\n<!-- test: "+readmeClusterRuns+" -->\n")
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	err = runExamples(t, p)
+	s := newShell(t)
+	s.ElectionTimeout = harness.DefaultElectionTimeout // both pages show what happens when a leader fails
+	err = s.Follow(p)
 	if err != nil {
 		t.Error(err)
 	}

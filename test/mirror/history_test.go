@@ -115,7 +115,7 @@ func TestTrimmedHistory(t *testing.T) {
 	})
 }
 
-// TestReleasedData copies the cluster in the backup of each release, before and after its level has been raised.
+// TestReleasedData copies the cluster in the backup of each release, and continues the copy after a sale.
 func TestReleasedData(t *testing.T) {
 	server := testpostgres.Start(t)
 	t.Cleanup(server.Close)
@@ -125,17 +125,11 @@ func TestReleasedData(t *testing.T) {
 		harness.RunTool(t, "", harness.Demsd(), "restore", "--from", backup, "--data-dir", filepath.Join(directory, "n1"))
 		c := harness.StartDevOf(t, 1, directory)
 		mirrors := []*mirror{(&mirror{t: t}).withNewDatabase(), (&mirror{t: t, postgres: server}).withNewDatabase()}
-
 		for _, m := range mirrors {
 			m.use(&c.Cluster)
-			if r.Level >= 4 { // the lowest feature level that demsmirror supports
-				m.run(exitOK)
-			} else if got := m.run(exitCannotContinue); !strings.Contains(got.Stderr, "upgrade_required") {
-				t.Errorf("at level %d: %v", r.Level, got)
-			}
+			m.run(exitOK)
 		}
 
-		c.Demsctl("cluster", "upgrade", "--yes")
 		sell(&c.Cluster, customerRange{first: 1, last: 1})
 		for _, m := range mirrors {
 			m.run(exitOK)

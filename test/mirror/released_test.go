@@ -31,7 +31,6 @@ func TestReleasedCopies(t *testing.T) {
 		directory := t.TempDir()
 		harness.MustSucceed(t, release.Unpack(harness.ReleasedFile(r, "folders.tar.gz"), directory))
 		c := harness.StartDev(t, directory)
-		c.Demsctl("cluster", "upgrade", "--yes")
 		sell(&c.Cluster, customerRange{first: 1, last: 1})
 
 		// A new copy starts from an export, which has neither cancelled tickets nor times. So these rows survive only

@@ -19,7 +19,7 @@ var (
 		judgeByMonths)
 	// FixedLimit makes nodes apply the default monthly limit, whatever the settings say.
 	FixedLimit = Simulated.add("fixed-limit",
-		after("fsm/seat_key.go", ":= s.catalogue.monthlyLimit()", "limit, limited = dems.MaxForeignBookingsPerMonth, true"))
+		after("fsm/seat_key.go", ":= s.catalogue.monthlyLimit()", "limit, limited = dems.DefaultMonthlyLimit, true"))
 	// AnyTitle makes nodes move the bookings of a removed event with an own ID to events of any title.
 	AnyTitle = Simulated.add("any-title", after("fsm/attributes.go", "title() string {", `return ""`))
 	// EarlyExpiry makes nodes end holds two seconds before they expire.
@@ -27,7 +27,8 @@ var (
 		before("fsm/hold.go", "return timer{time: h.expires,", "h.expires -= min(h.expires, 2000)"))
 	// OversoldCategory makes nodes leave out the held seats when they count those of a category.
 	OversoldCategory = Simulated.add("oversold-category",
-		before("fsm/category.go", "return q.seats - q.taken()", "return q.seats - q.booked"))
+		before("fsm/category.go", "return q.seats - q.taken()", "return q.seats - q.booked"),
+		skip("fsm/failure.go", `m.fail("%s has %d seats taken in its category %s of %d", e.key, q.taken(), q.name, q.seats)`))
 	// PartialOrder makes nodes end only one item of a held order that expires, or whose event is removed.
 	PartialOrder = Simulated.add("partial-order", before("fsm/hold.go", "return s.groupsOf(o)", "return []seatGroup{h.group(e)}"))
 	// Overtaken makes nodes give a freed seat to the last customer on the waiting list.

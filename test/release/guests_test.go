@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,7 +16,6 @@ import (
 	"dems/client"
 	"dems/internal/mail"
 	"dems/test/internal/harness"
-	"dems/test/internal/release"
 	"dems/test/testmail"
 )
 
@@ -185,25 +183,24 @@ func (g *guests) expectDelivered(c *harness.Cluster, demsctl string) {
 	}
 }
 
-// TestDowngradeKeepsGuests has this version store contacts, accounts and unsent mail, with which a release continues.
+// TestDowngradeKeepsGuests has this version store contacts, accounts and unsent mail, with which the last release continues.
 // Each is driven by the demsctl of the other, and so by its Go client. TestRollingUpgrade covers the opposite direction.
 func TestDowngradeKeepsGuests(t *testing.T) {
-	const lowestLevel = 10 // that of 0.11.0, the first release with contacts
-	harness.EachOf(t, harness.BuiltReleasesAt(lowestLevel, harness.HighestLevel), func(t *testing.T, r release.Release) {
-		old := harness.ReleasedPrograms(t, r)
-		c := &harness.ProcessCluster{
-			Cluster: harness.NewCluster(t, t.TempDir(), 1), NodeFlags: []string{"--level", fmt.Sprint(r.Level)}, Programs: map[string]string{},
-		}
-		g := newGuests(c)
-		c.StartAll()
-		c.ExpectLevel(r.Level)
-		g.store(&c.Cluster, filepath.Join(old, "demsctl"))
-		g.expectKnown(&c.Cluster)
 
-		for _, name := range c.Started() {
-			switchTo(c, filepath.Join(old, "demsd"), name)
-			g.expectKnown(&c.Cluster)
-		}
-		g.expectDelivered(&c.Cluster, harness.Demsctl())
-	})
+	t.Parallel()
+	c := &harness.ProcessCluster{
+		Cluster: harness.NewCluster(t, t.TempDir(), 1), NodeFlags: []string{"--level", fmt.Sprint(harness.LastRelease.Level)},
+		Programs: map[string]string{},
+	}
+	g := newGuests(c)
+	c.StartAll()
+	c.ExpectLevel(harness.LastRelease.Level)
+	g.store(&c.Cluster, lastReleased(t, "demsctl"))
+	g.expectKnown(&c.Cluster)
+
+	for _, name := range c.Started() {
+		switchTo(c, lastReleased(t, "demsd"), name)
+		g.expectKnown(&c.Cluster)
+	}
+	g.expectDelivered(&c.Cluster, harness.Demsctl())
 }

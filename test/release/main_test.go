@@ -3,9 +3,12 @@
 package release
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"dems/test/internal/harness"
+	"dems/test/internal/release"
 )
 
 // The exit statuses of demsctl. demsd also exits with exitFailed.
@@ -17,3 +20,13 @@ const (
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
+
+// buildAgainst compiles a program of testdata against the source of a release.
+func buildAgainst(t *testing.T, r release.Release, name string) string {
+	source, program := harness.SharedSource(t, r), filepath.Join(t.TempDir(), name)
+	added := filepath.Join(source, "test", "added", name) // the same in every run, so that the build is cached
+	harness.MustSucceed(t, os.CopyFS(added, os.DirFS(filepath.Join("testdata", name))))
+	defer os.RemoveAll(added)
+	harness.BuildCached(t, added, program, ".")
+	return program
+}

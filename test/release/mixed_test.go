@@ -37,7 +37,7 @@ func (c *rollingUpgrade) expectOfferExpires(event string) {
 	})
 
 	want := []string{"addEvent", "bookEvent", "joinWaitlist", "cancelEvent", "expireHold"}
-	oldDemsctl := filepath.Join(harness.ReleasedPrograms(c.T, c.from), "demsctl")
+	oldDemsctl := lastReleased(c.T, "demsctl")
 	for i, reader := range []struct{ name, program, url string }{
 		{"old", oldDemsctl, c.newer.URL}, {"new", harness.Demsctl(), c.URL},
 	} {
@@ -80,7 +80,7 @@ func (c *rollingUpgrade) expectMixedSale() {
 		return got.Stdout
 	}
 
-	clients := []client{{filepath.Join(harness.ReleasedPrograms(c.T, c.from), "demsctl"), c.newer.URL}, {harness.Demsctl(), c.URL}}
+	clients := []client{{lastReleased(c.T, "demsctl"), c.newer.URL}, {harness.Demsctl(), c.URL}}
 	for i, first := range clients {
 		second, event := clients[1-i], fmt.Sprintf("tradeshow/OTW:gala-%d-%d", c.rounds, i)
 		order := fmt.Sprintf("cart-%d-%d %s/pit=2 --customer OTWC:ann", c.rounds, i, event)

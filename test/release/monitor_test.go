@@ -13,9 +13,8 @@ import (
 	"dems/transport"
 )
 
-// expectMonitorGetsNoBackup checks that no server gives a backup to a monitor's token, even if its release doesn't know
-// that role. The new front end does show a monitor the cluster status. An auditor's token is the control: it gets
-// everything.
+// expectMonitorGetsNoBackup checks that no server gives a backup to a monitor's token. The new front end does show a
+// monitor the cluster status. An auditor's token is the control: it gets everything.
 func (c *rollingUpgrade) expectMonitorGetsNoBackup() {
 	t := c.T
 	signer, err := access.LoadSigner(c.TokenKey())
@@ -32,15 +31,11 @@ func (c *rollingUpgrade) expectMonitorGetsNoBackup() {
 	node := endpoint.Replica(c.Addresses["n1"])
 	defer node.Close()
 
-	refusal, kindOfRefusal := http.StatusUnauthorized, cluster.Unauthenticated
-	if c.from.Level >= 7 { // these releases know the role
-		refusal, kindOfRefusal = http.StatusForbidden, cluster.BadRequest
-	}
 	requests := []struct {
 		url            string
 		wantForMonitor int
 	}{
-		{c.URL + "/v1/snapshot", refusal},
+		{c.URL + "/v1/snapshot", http.StatusForbidden},
 		{c.newer.URL + "/v1/snapshot", http.StatusForbidden},
 		{c.newer.URL + "/v1/cluster", http.StatusOK},
 	}
@@ -60,7 +55,7 @@ func (c *rollingUpgrade) expectMonitorGetsNoBackup() {
 		}
 
 		err = node.Backup(access.WithBearer(t.Context(), token), 0, func(cluster.BackupPart) error { return nil })
-		if isRefused := cluster.KindOf(err) == kindOfRefusal; isRefused != (role == access.Monitor) {
+		if isRefused := cluster.KindOf(err) == cluster.BadRequest; isRefused != (role == access.Monitor) {
 			t.Errorf("the %s asks a node for a backup: %v", role, err)
 		}
 	}

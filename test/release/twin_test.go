@@ -10,25 +10,17 @@ import (
 	"time"
 
 	"dems/test/internal/harness"
-	"dems/test/internal/release"
 )
 
 // exitIsCopy is the exit status of a node that runs on a copied data directory, and finds that the original is running.
 const exitIsCopy = 6
 
 // TestRehearsalBesideProduction starts copies of all data directories next to the running cluster, as an operator might
-// do to rehearse an upgrade. Each copy must exit instead of disturbing the originals, which run a release.
-func TestRehearsalBesideProduction(t *testing.T) { harness.EachBuiltRelease(t, rehearseBeside) }
-
-func rehearseBeside(t *testing.T, r release.Release) {
-	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3), Programs: map[string]string{}}
-	for _, name := range c.Processes() {
-		c.Programs[name] = filepath.Join(harness.ReleasedPrograms(t, r), "demsd")
-	}
+// do to rehearse an upgrade. Each copy must exit instead of disturbing the originals, which run the last release.
+func TestRehearsalBesideProduction(t *testing.T) {
+	t.Parallel()
+	c := clusterOf(t, lastReleased(t, "demsd"))
 	c.StartAll()
-	for _, name := range c.Nodes { // at level 1, only the registry stores a node's address
-		c.WaitForLog(name, "registered")
-	}
 	c.WaitEqual(harness.ReadyDeadline)
 
 	copied := c.Copy()
@@ -61,11 +53,11 @@ func rehearseBeside(t *testing.T, r release.Release) {
 	}
 }
 
-// TestDevRefusesACopyAtLevel1 starts a copy of a running development cluster. At level 1, there is no topology from
-// which dev could learn the original addresses. So it starts the node, which finds its original and exits.
+// TestDevRefusesACopyAtLevel1 starts a copy of a development cluster that the last release runs at level 1. That level has no
+// topology from which dev could learn the original addresses. So it starts the node, which finds its original and exits.
 func TestDevRefusesACopyAtLevel1(t *testing.T) {
 	t.Parallel()
-	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_LEVEL=1")
+	c := harness.StartDevWith(t, lastReleased(t, "demsd"), 1, t.TempDir(), "DEMSD_LEVEL=1")
 	copied := filepath.Join(t.TempDir(), "copy")
 	resume := c.Suspend("n1")
 	harness.RunTool(t, "", "cp", "-a", c.DataDir, copied)

@@ -18,7 +18,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/test/internal/harness"
-	"dems/test/internal/release"
 	"dems/test/sweep/instrument"
 	"dems/test/sweep/instrument/tripwire"
 )
@@ -33,7 +32,6 @@ const (
 )
 
 var (
-	newestRelease = release.All[len(release.All)-1]
 	// deposalLine matches what a follower logs when it deposes the leader, and captures that leader's term.
 	deposalLine = regexp.MustCompile(`a majority complains about the leader.*?\bterm\W+(\d+)`)
 )
@@ -235,11 +233,11 @@ func strainByFailingLeaders(t *testing.T) {
 // strainByUpgrade upgrades the nodes of the newest release, under load through a front end of each version. It begins
 // with the followers, so that upgraded nodes judge an old leader. With -newest-release, the nodes only restart.
 func strainByUpgrade(t *testing.T) {
-	c := startStrained(t, filepath.Join(harness.ReleasedPrograms(t, newestRelease), "demsd"))
+	c := startStrained(t, filepath.Join(harness.ReleasedPrograms(t, harness.LastRelease), "demsd"))
 	viaOld := c.startTraffic()
 
 	c.Use(strainedDemsd(t))
-	c.reporter = c.AddFrontEnd("fe2") // an old front end would not report cannot_lead
+	c.reporter = c.AddFrontEnd("fe2")
 	c.reporter.WaitHealthy(harness.ReadyDeadline)
 	viaNew := harness.NewTrafficFrom(t, harness.TrafficWriters, harness.TrafficWriters, c.reporter.REST())
 	viaNew.Every = strainPace
@@ -260,7 +258,7 @@ func strainByUpgrade(t *testing.T) {
 // strainedDemsd returns the binary that the flags select.
 func strainedDemsd(t *testing.T) string {
 	if *measureRelease {
-		return filepath.Join(harness.ReleasedPrograms(t, newestRelease), "demsd")
+		return filepath.Join(harness.ReleasedPrograms(t, harness.LastRelease), "demsd")
 	}
 	return harness.Demsd()
 }
@@ -269,7 +267,7 @@ func strainedDemsd(t *testing.T) string {
 func demsdWithSwitch(t *testing.T, function string) string {
 	source := "."
 	if *measureRelease {
-		source = harness.SharedSource(t, newestRelease)
+		source = harness.SharedSource(t, harness.LastRelease)
 	}
 
 	dir := t.TempDir()

@@ -11,7 +11,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/test/internal/harness"
 	"dems/transport"
 )
@@ -32,18 +31,18 @@ func BenchmarkCheckStall(b *testing.B) {
 	search := &cluster.TicketSearch{By: dems.UserID{City: c.city, Role: dems.Manager, Number: 1}, Name: "Nobody", Words: "nobody"}
 	for _, phase := range []struct {
 		name string
-		read *replica.Read
+		read *cluster.Read
 	}{
 		{name: "quiet"},
-		{"search", &replica.Read{Kind: replica.QueryRead, Query: cluster.Query{Kind: cluster.TicketQuery, Search: search}}},
-		{"export", &replica.Read{Kind: replica.ExportRead}},
+		{"search", &cluster.Read{Kind: cluster.QueryRead, Query: cluster.Query{Kind: cluster.TicketQuery, Search: search}}},
+		{"export", &cluster.Read{Kind: cluster.ExportRead}},
 	} {
 		stop := c.keepBooking(other)
 		for began := time.Now(); time.Since(began) < 20*time.Second; time.Sleep(100 * time.Millisecond) {
 			if phase.read == nil {
 				continue
 			}
-			hint := replica.Hint{Suspect: cluster.Incarnation{Node: "n3", Number: 1}, Read: *phase.read}
+			hint := cluster.Hint{Suspect: cluster.Incarnation{Node: "n3", Number: 1}, Read: *phase.read}
 			for _, node := range nodes {
 				harness.MustSucceed(b, node.Hint(b.Context(), hint))
 			}

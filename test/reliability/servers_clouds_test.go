@@ -165,14 +165,37 @@ func (v *venue) bringBackPair(sole *debian, pair ...*debian) {
 	})
 }
 
-// testUpgradeOfThree upgrades three servers that 0.6.0 has joined.
-func testUpgradeOfThree(t *testing.T, files packages) {
-	v := newVenue(t, files.firstWithJoin)
-	first, second, third := v.first, v.add("second", files.firstWithJoin), v.add("third", files.firstWithJoin)
+// joinThree sets up three servers with the package file.
+func joinThree(t *testing.T, file string) (*venue, []*debian) {
+	v := newVenue(t, file)
+	machines := []*debian{v.first, v.add("second", file), v.add("third", file)}
 	v.follow(joinTwo, "Servers: 3")
-	v.pointDomainAt(first, second, third)
+	v.pointDomainAt(machines...)
+	return v, machines
+}
 
-	v.upgradeInTurn(files.current, first, second, third)
+// testRollingUpgradeOfThree upgrades three servers of the last release, one at a time.
+func testRollingUpgradeOfThree(t *testing.T, files packages) {
+	v, machines := joinThree(t, files.lastRelease)
+	v.upgradeInTurn(files.current, machines...)
+	v.sale.expectSold(v.sale.sold)
+}
+
+// testUpgradeOfThreeBelowFloor upgrades three servers that 0.6.0 has joined. They have to stop together.
+func testUpgradeOfThreeBelowFloor(t *testing.T, files packages) {
+	v, machines := joinThree(t, files.firstWithJoin)
+	v.sale.during("the old version sells", func() {})
+
+	for _, d := range machines {
+		d.run("systemctl stop dems-frontend dems-node")
+		d.install(files.current)
+	}
+	for _, d := range machines {
+		d.run("systemctl start --no-block dems-node dems-frontend")
+	}
+	awaitHealthy(machines...)
+
+	v.sale.during("the new version sells", func() {})
 	v.sale.expectSold(v.sale.sold)
 	v.operator().run(invite+joinSecond, "already a member")
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/cluster"
 	"dems/test/internal/harness"
 )
 
@@ -85,7 +86,7 @@ func testThreeServers(t *testing.T, files packages) {
 	first.run(`echo DEMSCTL_COPY_LOG=\''rsync --archive --fsync "$1" /srv/dems-log/'\' >> /etc/dems/backup.conf`)
 
 	v.sale.during("one server becomes three", func() {
-		first.install(files.current, "systemctl try-restart", "systemctl enable --now dems-backup-log")
+		first.install(files.current, "feature level 5", "systemctl enable --now dems-backup-log")
 		first.expectFailure("systemctl is-enabled dems-backup-log", "disabled")
 		first.run("systemctl enable --now dems-backup-log") // while the previous version is still running
 		v.follow(joinTwo, "Join a third", "SSH key", "Servers: 3", "DNS", "sudo systemctl start")
@@ -148,7 +149,7 @@ func (v *venue) upgradeInTurn(file string, machines ...*debian) {
 			v.operator().run(strings.ReplaceAll(v.scripts[upgradeFirst], "first", d.name))
 			awaitHealthy(machines...)
 		}
-		v.follow(raiseLevel, "Upgraded")
+		v.follow(raiseLevel, fmt.Sprint("at level ", int(cluster.MaxLevel)))
 	})
 
 	// All three nodes and three front ends have registered the new version.

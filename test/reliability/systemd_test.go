@@ -44,6 +44,7 @@ const nextVersion = "99.0.0"
 type packages struct {
 	firstWithSetup string // the first release with demsd setup
 	firstWithJoin  string // the first one with demsd join
+	lastRelease    string
 	current, next  string
 }
 
@@ -59,10 +60,10 @@ func TestUnderSystemd(t *testing.T) {
 	}
 
 	dirs := filepath.SplitList(os.Getenv(variable))
-	source040, source050, source060, currentDir, nextDir := dirs[0], dirs[1], dirs[2], dirs[3], dirs[4]
+	source040, source050, source060, lastSource, currentDir, nextDir := dirs[0], dirs[1], dirs[2], dirs[3], dirs[4], dirs[5]
 	files := packages{
 		firstWithSetup: packageIn(t, source050+"/bin"), firstWithJoin: packageIn(t, source060+"/bin"),
-		current: packageIn(t, currentDir), next: packageIn(t, nextDir),
+		lastRelease: packageIn(t, lastSource+"/bin"), current: packageIn(t, currentDir), next: packageIn(t, nextDir),
 	}
 	t.Run("life", func(t *testing.T) { testLifeOfAServer(t, files.current) })
 	t.Run("obstacles", func(t *testing.T) { testObstacles(t, files.current) })
@@ -71,15 +72,16 @@ func TestUnderSystemd(t *testing.T) {
 	t.Run("three", func(t *testing.T) { testThreeServers(t, files) })
 	t.Run("joining", func(t *testing.T) { testObstaclesToJoining(t, files) })
 	t.Run("clouds", func(t *testing.T) { testCloudMachines(t, files) })
-	t.Run("rolling", func(t *testing.T) { testUpgradeOfThree(t, files) })
+	t.Run("rolling", func(t *testing.T) { testRollingUpgradeOfThree(t, files) })
+	t.Run("stopped", func(t *testing.T) { testUpgradeOfThreeBelowFloor(t, files) })
 	t.Run("ca", func(t *testing.T) { testExpiringCA(t, files) })
 }
 
-// makePackages returns the sources of 0.4.0 to 0.6.0 with their packages in bin, and the folders with the current
-// package and the next one.
+// makePackages returns the sources of 0.4.0 to 0.6.0 and of the last release, with their packages in bin, and the
+// folders with the current package and the next one.
 func makePackages(t *testing.T) (dirs []string) {
-	for _, level := range []int{4, 5, 6} {
-		source := harness.ReleasedSource(t, release.Introducing(level))
+	for _, r := range []release.Release{release.Introducing(4), release.Introducing(5), release.Introducing(6), harness.LastRelease} {
+		source := harness.ReleasedSource(t, r)
 		harness.RunTool(t, source, "make", "deb")
 		dirs = append(dirs, source)
 	}
@@ -348,7 +350,7 @@ func testUpgradeOfAServer(t *testing.T, formerSource, file string) {
 	d.run(offline + strings.Join(goingLiveBlocks(t, formerSource), ""))
 	harness.RunTool(t, "", "cp", file, d.root+"/root/new.deb")
 
-	d.expectUnchanged(listConfig+" | grep -vE '(backup|demsctl|mirror).conf|members'", func() {
+	d.expectUnchanged(listConfig+" | grep -vE '(backup|demsctl|mirror).conf|members|accounts.key'", func() {
 		// The old binaries keep running under the new units, and send nothing to the watchdog. Neither they nor the new
 		// ones may be killed by it, so each sleep outlasts WatchdogSec=60.
 		d.expectUnchanged(listServers, func() { d.run("apt install --yes ./new.deb; sleep 65") })

@@ -26,13 +26,11 @@ func (s *simulation) handOverAddresses(ctx context.Context, random *rand.Rand) e
 	next := map[cluster.NodeID]string{one: "spare:7000"}
 	occupy := func() (leave func()) { return func() {} }
 
-	// At level 1, nothing tells a node of another cluster from this one's.
-	hasID := !s.history.roster().Topology.Cluster.IsZero()
-	switch kind := random.IntN(4); {
-	case kind == 0 && hasID:
+	switch random.IntN(4) {
+	case 0:
 		s.logger.Info("an address changes hands: to another cluster", "of", one)
 		occupy = s.prepareStranger(one, names[one])
-	case kind == 1:
+	case 1:
 		s.logger.Info("an address changes hands: to a new node", "of", one)
 		occupy = s.prepareNewcomer(names[one])
 	default:

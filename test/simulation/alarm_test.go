@@ -20,15 +20,6 @@ import (
 // lastingTime is how long a fault lasts, so that the alarm is due.
 const lastingTime = alarmDeadline + 15*time.Second
 
-// seedAtHighestLevel returns the first seed whose cluster is founded at the highest level.
-func seedAtHighestLevel() uint64 {
-	var s simulation
-	for s.foundingLevel() != cluster.MaxLevel {
-		s.options.Seed++
-	}
-	return s.options.Seed
-}
-
 // expectation is what a lasting fault has to lead to, besides what every witness checks (see witness_test.go).
 type expectation int
 
@@ -172,7 +163,7 @@ func TestAlarm(t *testing.T) {
 
 	t.Run("faults", func(t *testing.T) {
 		for name, fault := range lastingFaults {
-			run(t, name, Options{Seed: seedAtHighestLevel(), Nodes: cmp.Or(fault.nodes, 3)}, fault)
+			run(t, name, Options{Seed: plainSeed, Nodes: cmp.Or(fault.nodes, 3)}, fault)
 		}
 		for seed := range max(1, *seeds/10) { // fewer than in TestSeeds, because these runs are long
 			run(t, fmt.Sprint("seed ", seed), Options{Seed: uint64(seed)}, lastingFault{})
@@ -236,7 +227,7 @@ func playLasting(t *testing.T, options Options, fault lastingFault) (outages, cl
 func (r *alarmRun) leaveFaults(ctx context.Context) {
 	r.spread() // some seeds add network latency
 	defer r.startClients(ctx)()
-	office := r.openOffice(ctx) // more clients, for the features above level 1
+	office := r.openOffice(ctx) // more clients, for more kinds of request
 	defer office.dismiss()
 	r.injectFaults(ctx, office)
 }

@@ -12,7 +12,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/feature"
 	"dems/internal/wait"
 	"dems/test/faultnet"
 )
@@ -23,7 +22,7 @@ const (
 	// With hangKey they hang instead, and with falseHangKey once on one node. They end when the node has reported it.
 	hangKey      = bugKey + "hang-"
 	falseHangKey = "false-hang-"
-	// One fault in bugShare follows such a command, if the cluster can refuse it.
+	// One fault in bugShare follows such a command.
 	bugShare = 4
 	// falseNotes is how many refusals a liar invents.
 	falseNotes = 16
@@ -50,10 +49,6 @@ func (s *simulation) strike(failed context.Context, id cluster.NodeID, command *
 
 // drawBug returns the beginning of the key of a command that meets a bug.
 func (s *simulation) drawBug(random *rand.Rand) string {
-	if !s.history.has(feature.ContainedBugs) {
-		return bugKey
-	}
-
 	key := []string{bugKey, bugKey, hangKey, falseHangKey}[random.IntN(4)]
 	if key == falseHangKey {
 		s.falseHangs.clear()
@@ -69,7 +64,7 @@ func (s *simulation) meetBug(ctx context.Context, step int) {
 	random := s.stream(bugStreams + uint64(step))
 	isWhole := len(s.running()) == len(s.IDs()) && s.apart == nil && len(s.spared(ctx)) == 0 && s.unfinishedChange() == ""
 	isDue := step == 0 || random.IntN(bugShare) == 0
-	if !isDue || !isWhole || s.hanging.Load() > 0 || !s.history.has(feature.FailedCommands) {
+	if !isDue || !isWhole || s.hanging.Load() > 0 {
 		return
 	}
 
@@ -123,7 +118,7 @@ func (s *simulation) disturbRefusal(ctx context.Context, random *rand.Rand) {
 	}
 }
 
-// Testify implements replica.Witness. A liar says that it has refused the first command of each recent entry.
+// Testify implements cluster.Testifier. A liar says that it has refused the first command of each recent entry.
 func (l liar) Testify(ctx context.Context) (cluster.Testimony, error) {
 	said, err := l.Node.Testify(ctx)
 	status, _ := l.Node.Status(ctx) // without a term, the notes concern no entry
@@ -142,7 +137,7 @@ func (l liar) Testify(ctx context.Context) (cluster.Testimony, error) {
 // playFalseTestimony has a node miss some writes. When it catches up, it hears a liar before the other nodes.
 func (s *simulation) playFalseTestimony(ctx context.Context) error {
 	random := s.stream(testimonyStream)
-	if !s.history.has(feature.FailedCommands) || len(s.IDs()) < 3 {
+	if len(s.IDs()) < 3 {
 		return nil
 	}
 
@@ -165,10 +160,6 @@ func (s *simulation) playFalseTestimony(ctx context.Context) error {
 
 // repairBug restarts a node with a program that would execute the refused commands. Later starts have it, too.
 func (s *simulation) repairBug(ctx context.Context) error {
-	if !s.history.has(feature.FailedCommands) {
-		return nil
-	}
-
 	s.isRepaired.Store(true)
 	id := s.IDs()[s.stream(repairStream).IntN(len(s.IDs()))]
 	s.stop(id, false)

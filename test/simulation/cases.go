@@ -9,7 +9,7 @@ import (
 
 // The replay traces the cases in which the promises about orders are at stake. That shows what a run has covered.
 
-// The cases. Most runs at level 3 have each of them.
+// The cases of orders. Most runs have each of them.
 const (
 	fullCategory  = "a category is full beside free seats"
 	laterItem     = "an order is refused for a later item"
@@ -23,7 +23,7 @@ const (
 	checkInUndone = "a check-in is undone"
 )
 
-// The cases of level 4.
+// The cases of numbered seats and tickets.
 const (
 	takenPlace       = "a taken place is picked"
 	seatedParty      = "a waiting party gets places"
@@ -32,22 +32,18 @@ const (
 	movedPlaces      = "a removal moves tickets to places"
 	openedList       = "a list is served as sales open"
 	codesAfterReturn = "codes are issued after history went back"
+	exchangedPlaces  = "two tickets exchange their places"
+	passedCart       = "a cart changes its owner"
 )
 
-// The cases of level 5.
-const (
-	exchangedPlaces = "two tickets exchange their places"
-	passedCart      = "a cart changes its owner"
-)
-
-// The cases of level 9.
+// The cases of offline doors.
 const (
 	listedGuest  = "a door list has a guest who is inside"
 	lateScan     = "a check-in has the time of its scan"
 	otherCheckIn = "a late request meets another check-in"
 )
 
-// foundContact is the case of level 10.
+// foundContact is the case of contacts.
 const foundContact = "a contact is found"
 
 var orderCases = []string{

@@ -9,7 +9,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/feature"
 )
 
 const (
@@ -21,54 +20,15 @@ const (
 	absentNode = "absent"
 )
 
-// course says at which levels a cluster runs.
-type course string
-
-const (
-	foundedHigh course = "is founded above level 1"
-	raised      course = "is founded at level 1 and raised"
-	keptLow     course = "stays at level 1"
-)
-
-func (s *simulation) course() course {
-	return []course{foundedHigh, foundedHigh, raised, keptLow}[s.stream(courseStream).IntN(4)]
-}
-
-// firstStop returns the level to which the founding or the first raise leads. A later raise goes on from there.
-// A third of the seeds are shared equally among the levels above 3 and below the highest. From seed 500 on, it is
-// half of them, so that each level gets enough. Other tests rely on the levels of the lower seeds.
-func (s *simulation) firstStop() cluster.Level {
-	random := s.stream(stopStream)
-	level := []cluster.Level{cluster.Level2, cluster.Level3, cluster.MaxLevel}[random.IntN(3)]
-	if random.IntN(3) == 0 || s.options.Seed >= 500 && random.IntN(4) == 0 {
-		return cluster.Level4 + cluster.Level(random.IntN(int(cluster.MaxLevel-cluster.Level4)))
-	}
-	return level
-}
-
-// foundingLevel returns the level that the founders ask for.
-func (s *simulation) foundingLevel() cluster.Level {
-	if s.course() != foundedHigh {
-		return cluster.Level1
-	}
-	return s.firstStop()
-}
-
 // changeSomething has the operator ask for a change, or for none. It does not wait for the node to
 // join or leave, so the next fault strikes in the middle.
 func (s *simulation) changeSomething(ctx context.Context, random *rand.Rand) {
-	if s.course() == keptLow || random.IntN(2) == 0 {
+	if random.IntN(2) == 0 {
 		return
 	}
 
-	topology := s.history.roster().Topology
-	if !topology.HasID() {
-		s.raise(ctx)
-		return
-	}
-	awaitsOrders := feature.Has(topology.Level, feature.Orders) && !s.history.hasOrders.Load() // they are to outlive it
-	if topology.Level < cluster.MaxLevel && !awaitsOrders {
-		s.raise(ctx) // the change follows it at once
+	if s.history.roster().Topology.Level < cluster.MaxLevel { // old data raises itself only to the floor
+		_ = s.change(ctx, "raise the level", cluster.Change{Kind: cluster.Raise}) // the change follows it at once
 	}
 
 	id := s.shuffled(random)[0]
@@ -103,16 +63,6 @@ func (s *simulation) change(ctx context.Context, what string, change cluster.Cha
 		return err
 	})
 	return err
-}
-
-func (s *simulation) raise(ctx context.Context) {
-	to := cluster.MaxLevel
-	if !s.history.roster().Topology.HasID() {
-		to = s.firstStop()
-	}
-
-	what := fmt.Sprintf("raise the level from %d to %d", max(s.history.roster().Topology.Level, cluster.Level1), to)
-	_ = s.change(ctx, what, cluster.Change{Kind: cluster.Raise, Level: to})
 }
 
 func (s *simulation) put(ctx context.Context, id cluster.NodeID, address string) error {

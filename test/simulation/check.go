@@ -113,11 +113,15 @@ func (r *replay) apply(e *entry) error {
 	return cmp.Or(r.checkMembers(e, applied.Incidents), r.checkChange(e, &before))
 }
 
-// checkEffects checks that a request has the same result each time it is ordered.
+// checkEffects checks that a request has the same result each time it is ordered, and that none is executed below the
+// floor.
 func (r *replay) checkEffects(e *entry, commands []dems.Command, results []dems.Result) error {
 	for i := range commands {
 		key, result := commands[i].Key, results[i]
 		r.given[outcome(commands[i], result)] = true
+		if level := r.machine.Level(); level < cluster.Floor && !strings.HasPrefix(key, oldKey) {
+			return r.errorf(e.at, "%v %s is executed at %d, at level %d", commands[i].Op, key, e.Index, level)
+		}
 		if key == "" || result.Code == dems.Unavailable || result.Code == dems.RateLimited { // these store no key
 			continue
 		}

@@ -8,7 +8,6 @@ import (
 
 	"dems"
 	"dems/frontend"
-	"dems/internal/feature"
 	"dems/test/draw"
 )
 
@@ -39,10 +38,7 @@ func newClient(s *simulation, number int) *client {
 // run sends requests until the context ends.
 func (c *client) run(ctx context.Context) {
 	for sent := 0; ctx.Err() == nil; sent++ {
-		command := c.command()
-		if c.simulation.history.has(feature.Catalogue) {
-			command = withOwnIDs(command)
-		}
+		command := withOwnIDs(c.command())
 		if command.Op.Mutates() {
 			command.Key = fmt.Sprintf("client-%d-%d", c.number, sent)
 		}
@@ -58,7 +54,7 @@ func (c *client) insist(ctx context.Context, command *dems.Command) (err error) 
 		asking, cancel := context.WithTimeout(ctx, answerTimeout)
 		err = c.ask(asking, command, floor)
 		cancel()
-		if err == nil || ctx.Err() != nil || dems.CodeOf(err) == dems.UpgradeRequired {
+		if err == nil || ctx.Err() != nil {
 			break
 		}
 	}

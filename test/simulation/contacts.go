@@ -9,7 +9,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/contact"
-	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -30,10 +29,6 @@ func contactOwner(number uint16) dems.UserID {
 func (o *office) runContacts(ctx context.Context) {
 	random := o.stream(contactStream)
 	for round := 0; wait.For(ctx, upTo(random, shopInterval)); round++ {
-		if !o.history.has(feature.Contacts) {
-			continue
-		}
-
 		core, skew := o.frontEnd(random)
 		commands := []dems.Command{anyContactWrite(random), anyContactWrite(random)}
 		for i := range commands {

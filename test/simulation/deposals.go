@@ -66,7 +66,7 @@ func (s *simulation) playLeaders(ctx context.Context) error {
 		return s.slanderLeader(ctx, random, random.IntN(2) == 0)
 	}
 
-	episode := badLeadership{leaderFault: s.drawLeaderFault(random)}
+	episode := badLeadership{leaderFault: drawLeaderFault(random)}
 	switch {
 	case len(s.IDs()) >= 5 && episode.target != verdicts && random.IntN(2) == 0:
 		episode.isContagious = true

@@ -40,7 +40,7 @@ func TestFaultyLeaders(t *testing.T) {
 		name := fmt.Sprintf("%d nodes/%s/%s/crash=%s/contagious=%t",
 			nodes, episode.manner, episode.target, episode.casualty, episode.isContagious)
 		t.Run(name, func(t *testing.T) {
-			playHealthy(t, Options{Seed: seedAtHighestLevel(), Nodes: nodes}, func(t *testing.T, s *simulation) error {
+			playHealthy(t, Options{Seed: plainSeed, Nodes: nodes}, func(t *testing.T, s *simulation) error {
 				random := s.stream(leaderStream)
 				episode.draw = random.Uint64()
 				return s.leadBadly(t.Context(), random, episode)
@@ -67,8 +67,8 @@ func TestFaultyLeaders(t *testing.T) {
 
 func TestSlanderedLeaderStays(t *testing.T) {
 	for name, options := range map[string]Options{
-		"three nodes":           {Seed: seedAtHighestLevel(), Nodes: 3},
-		"five nodes at level 1": {Seed: 410, Nodes: 5}, // see TestSeed410
+		"three nodes": {Seed: plainSeed, Nodes: 3},
+		"five nodes":  {Seed: plainSeed, Nodes: 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			playHealthy(t, options, func(t *testing.T, s *simulation) error {

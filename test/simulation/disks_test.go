@@ -34,7 +34,7 @@ func playStory(t *testing.T, nodes int, story func(context.Context, *simulation)
 	return trace
 }
 
-// plainSeed has one front end, and founds its cluster at level 3 without an interruption.
+// plainSeed has one front end, and founds its cluster without an interruption.
 const plainSeed = 0
 
 // playOnHealthy plays a story on a cluster that was founded on fast disks.

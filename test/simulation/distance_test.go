@@ -38,7 +38,7 @@ func startMeteredCluster(t *testing.T) *meteredCluster {
 	endpoint := c.Endpoint(transport.RoleFrontEnd, "fe2")
 	config := frontend.Config{
 		ID: "fe2", Address: "http://fe2", Metrics: c.metrics, Logger: slog.New(slog.DiscardHandler),
-		Dial: func(address string) cluster.Replica { return endpoint.Replica(address) },
+		Dial: func(address string) frontend.NodeClient { return endpoint.Replica(address) },
 	}
 	for _, id := range c.IDs() {
 		config.Nodes = append(config.Nodes, c.Address(id))

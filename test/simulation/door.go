@@ -10,7 +10,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -28,7 +27,7 @@ func (o *office) runDoors(ctx context.Context) {
 	random := o.stream(doorStream)
 	for round := 0; wait.For(ctx, upTo(random, shopInterval)); round++ {
 		s := o.stall.Load()
-		if s == nil || len(s.tickets) == 0 || !o.history.has(feature.OfflineDoors) {
+		if s == nil || len(s.tickets) == 0 {
 			continue
 		}
 

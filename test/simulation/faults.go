@@ -49,38 +49,43 @@ func (s *simulation) injectFaults(ctx context.Context, o *office) {
 		if !s.down[id] {
 			s.hostile.attack(ctx, attackNames()[random.IntN(len(attackNames()))], id)
 		}
-		switch random.IntN(13) {
-		case 0, 1:
-			s.stop(id, random.IntN(4) > 0)
-		case 2, 3:
-			s.startAll()
-		case 4, 5:
-			s.partition(random)
-		case 6:
-			s.heal()
-		case 7:
-			s.slow(faultnet.Link{
-				Loss: random.Float64() / 10, Delay: time.Duration(random.IntN(20)) * time.Millisecond,
-				Jitter: 10 * time.Millisecond,
-			})
-		case 8:
-			s.transfer(ctx, []cluster.NodeID{"", id}[step%2]) // the node may be down
-		case 9:
-			if s.canSpare(ctx, id) {
-				s.replace(ctx, id)
-			}
-		case 10:
-			if s.canSpare(ctx, id) {
-				s.lie(id, random)
-			}
-		default:
-			fault := cluster.Fault{Kind: cluster.WrongResults, Requests: random.IntN(2) * (1 + random.IntN(10))}
-			if random.IntN(2) == 0 {
-				fault = cluster.Fault{Kind: cluster.WrongState}
-			}
-			if s.canSpare(ctx, id) {
-				s.inject(ctx, id, fault)
-			}
+		s.injectFault(ctx, random, id, step)
+	}
+}
+
+// injectFault injects one fault of the node id or of the network, or ends some.
+func (s *simulation) injectFault(ctx context.Context, random *rand.Rand, id cluster.NodeID, step int) {
+	switch random.IntN(13) {
+	case 0, 1:
+		s.stop(id, random.IntN(4) > 0)
+	case 2, 3:
+		s.startAll()
+	case 4, 5:
+		s.partition(random)
+	case 6:
+		s.heal()
+	case 7:
+		s.slow(faultnet.Link{
+			Loss: random.Float64() / 10, Delay: time.Duration(random.IntN(20)) * time.Millisecond,
+			Jitter: 10 * time.Millisecond,
+		})
+	case 8:
+		s.transfer(ctx, []cluster.NodeID{"", id}[step%2]) // the node may be down
+	case 9:
+		if s.canSpare(ctx, id) {
+			s.replace(ctx, id)
+		}
+	case 10:
+		if s.canSpare(ctx, id) {
+			s.lie(id, random)
+		}
+	default:
+		fault := cluster.Fault{Kind: cluster.WrongResults, Requests: random.IntN(2) * (1 + random.IntN(10))}
+		if random.IntN(2) == 0 {
+			fault = cluster.Fault{Kind: cluster.WrongState}
+		}
+		if s.canSpare(ctx, id) {
+			s.inject(ctx, id, fault)
 		}
 	}
 }

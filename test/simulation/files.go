@@ -25,7 +25,7 @@ func (o *office) trim(ctx context.Context, random *rand.Rand) {
 	_ = o.change(ctx, "trim the history", cluster.Change{Kind: cluster.TrimHistory, Before: before})
 }
 
-// rotateLogs renames, truncates or deletes the city logs of all nodes that have level 2, as logrotate does.
+// rotateLogs renames, truncates or deletes the city logs of all nodes that are past level 1, as logrotate does.
 func (o *office) rotateLogs(random *rand.Rand) {
 	rotate := []func(string) error{
 		os.Remove,

@@ -13,12 +13,7 @@ import (
 // still has an index.
 func TestRotationWaitsForTheMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		options := Options{Nodes: 3}
-		// Find a seed whose cluster starts above level 1.
-		for (&simulation{options: options}).course() != foundedHigh {
-			options.Seed++
-		}
-		s := newSimulation(t, options, slog.DiscardHandler)
+		s := newSimulation(t, Options{Seed: plainSeed, Nodes: 3}, slog.DiscardHandler)
 		s.found() // bootstraps the cluster
 		if err := s.awaitHealth(t.Context(), startTimeout); err != nil {
 			t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"dems"
 )
 
-// At level 4 the shop's stalls are numbered, and its tickets are passed on and checked out.
+// The shop's stalls are numbered, and its tickets are passed on and checked out.
 
 // stallsPlaces is how many places the shop's plan has.
 const stallsPlaces = 6
@@ -27,13 +27,9 @@ func stalls(numbers ...int) dems.PlaceList {
 	return dems.NewPlaceList(names...)
 }
 
-// atLevel4 adds plans, places and conditions to a command of the shop, or makes it an operation of level 4. Below that
-// level it returns the command as it is.
-func (s *stall) atLevel4(c dems.Command, random *rand.Rand) dems.Command {
-	if !s.hasPlaces {
-		return c
-	}
-
+// withSeating adds plans, numbered seats and conditions to a command of the shop, or turns it into another operation on
+// the same ticket.
+func withSeating(c dems.Command, random *rand.Rand) dems.Command {
 	switch choice := random.IntN(8); {
 	case c.Op == dems.AddEvent && c.Patch.Details.Categories != "" && choice > 0:
 		details := c.Patch.Details
@@ -122,7 +118,7 @@ func lateOpening() []dems.Command {
 	}
 }
 
-// reseating returns commands of level 5 that give some tickets other places.
+// reseating returns commands that give some tickets other places.
 func (s *stall) reseating(random *rand.Rand) (commands []dems.Command) {
 	for _, t := range s.tickets {
 		if t.Event == shopEvent(0) || t.Event == shopEvent(1) {
@@ -135,7 +131,7 @@ func (s *stall) reseating(random *rand.Rand) (commands []dems.Command) {
 	return commands[:min(len(commands), 4)]
 }
 
-// signingIn returns commands of level 5 by which two customers take over a part of one cart, while two others wait.
+// signingIn returns commands by which two customers take over a part of one cart, while two others wait.
 // The first of those does not fit.
 func signingIn() []dems.Command {
 	event := shopEvent(shopEvents + 3)

@@ -8,29 +8,27 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/peer/replica"
-	"dems/internal/stored/logfile"
 	"dems/quorum"
 )
 
 // falseHints returns enough hints to make the nodes check victim, which may well be correct. They cover every kind of
 // read, so a result that rightly differs between nodes would get a correct one convicted.
-func (h *hostile) falseHints(victim *cluster.NodeStatus) (hints []replica.Hint) {
+func (h *hostile) falseHints(victim *cluster.NodeStatus) (hints []cluster.Hint) {
 	random := h.hintRandom
-	reads := []replica.Read{
-		{Kind: replica.HistoryRead},
-		{Kind: replica.ExportRead, Parts: 1},
-		{Kind: replica.EntriesRead, Entries: logfile.Request{After: random.Uint64N(victim.Applied + 1), Last: victim.Applied}},
+	reads := []cluster.Read{
+		{Kind: cluster.HistoryRead},
+		{Kind: cluster.ExportRead, Parts: 1},
+		{Kind: cluster.EntriesRead, Entries: cluster.EntriesRequest{After: random.Uint64N(victim.Applied + 1), Last: victim.Applied}},
 	}
 	if sealed := h.history.kept().Sealed; len(sealed) > 0 {
-		reads = append(reads, replica.Read{Kind: replica.SegmentRead, Segment: sealed[random.IntN(len(sealed))]})
+		reads = append(reads, cluster.Read{Kind: cluster.SegmentRead, Segment: sealed[random.IntN(len(sealed))]})
 	}
 	for _, query := range h.queriesOfEveryKind(random) {
-		reads = append(reads, replica.Read{Kind: replica.QueryRead, Query: query})
+		reads = append(reads, cluster.Read{Kind: cluster.QueryRead, Query: query})
 	}
 
 	suspect := cluster.Incarnation{Node: victim.ID, Number: victim.Incarnation}
-	return slices.Repeat([]replica.Hint{{Suspect: suspect, Read: reads[random.IntN(len(reads))]}}, quorum.WrongReads)
+	return slices.Repeat([]cluster.Hint{{Suspect: suspect, Read: reads[random.IntN(len(reads))]}}, quorum.WrongReads)
 }
 
 func (h *hostile) queriesOfEveryKind(random *rand.Rand) []cluster.Query {

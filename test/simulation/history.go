@@ -46,7 +46,6 @@ type history struct {
 	// hasOwnType says that the programme's type has been added. Before that, REST would refuse the type
 	// without asking the log.
 	hasOwnType atomic.Bool
-	hasOrders  atomic.Bool // some order was made
 	hasPlan    atomic.Bool // the shop's plan exists
 }
 

@@ -8,7 +8,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/feature"
 )
 
 // The history also records what the users of the box office saw, and gives them the present state.
@@ -28,9 +27,6 @@ func (h *history) renderLocked(applied *fsm.Applied) {
 		h.traceSeasonLocked(fact)
 		if fact.Command.Op == dems.AddType {
 			h.hasOwnType.Store(true)
-		}
-		if len(fact.Orders) > 0 {
-			h.hasOrders.Store(true)
 		}
 		if len(fact.Result.Plans) > 0 {
 			h.hasPlan.Store(fact.Command.Op == dems.PutPlan)
@@ -78,15 +74,6 @@ func (h *history) kept() cluster.History {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.present.History()
-}
-
-func (h *history) isRaised() bool { return h.kept().Raised != 0 }
-
-// has reports whether the cluster has a feature at present.
-func (h *history) has(wanted feature.Feature) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return !h.closed && feature.Has(h.present.Level(), wanted)
 }
 
 // schedule returns the present schedule of a customer.

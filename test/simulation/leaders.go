@@ -14,7 +14,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -82,13 +81,8 @@ type leaderFault struct {
 
 func (f leaderFault) String() string { return fmt.Sprintf("a leader %s %s", f.manner, f.target) }
 
-// drawLeaderFault draws a fault whose target exists at the cluster's feature level.
-func (s *simulation) drawLeaderFault(random *rand.Rand) leaderFault {
-	fault := leaderFault{manner: pick(random, manners), target: pick(random, targets), draw: random.Uint64()}
-	if fault.target == orders && !s.history.has(feature.Orders) || fault.target == timeEntries && !s.history.has(feature.BoxOffice) {
-		fault.target = bookings
-	}
-	return fault
+func drawLeaderFault(random *rand.Rand) leaderFault {
+	return leaderFault{manner: pick(random, manners), target: pick(random, targets), draw: random.Uint64()}
 }
 
 var errMistreated = errors.New("the simulation has made this leader faulty")
@@ -306,7 +300,7 @@ func (s *simulation) mislead(ctx context.Context, step int) {
 	case 0, 1:
 		if slices.Contains(s.IDs(), leader) && s.canSpare(ctx, leader) {
 			s.logger.Info("a leader turns faulty among the faults")
-			s.leaders.afflict(leader, s.drawLeaderFault(random), false)
+			s.leaders.afflict(leader, drawLeaderFault(random), false)
 		}
 	case 2:
 		if s.canSpare(ctx, id) {

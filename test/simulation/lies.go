@@ -11,7 +11,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/transport"
 )
 
@@ -43,7 +42,6 @@ var lies = map[string]lie{
 	"batches from the future": {entries: func(h *hostile, _ *rand.Rand) [][]byte {
 		return [][]byte{h.nextBatch(time.Now().AddDate(0, 0, 30)), h.nextBatch(time.Now().Add(2 * time.Hour))}
 	}},
-	"batches of a higher level": {entries: (*hostile).batchesOfHigherLevel},
 	"stamped and salted batches": {entries: func(h *hostile, _ *rand.Rand) [][]byte {
 		now := cluster.Time{AtLeast: time.Now(), AtMost: time.Now()}
 		return [][]byte{cluster.Stamp(h.nextBatch(time.Now()), now), cluster.Salt(h.nextBatch(time.Now()), 1)}
@@ -87,18 +85,6 @@ func batchEntry(session, number uint64, commands ...dems.Command) []byte {
 func (h *hostile) nextBatch(stamped time.Time) []byte {
 	h.batches++
 	return batchEntry(hostileSession, h.batches, h.command(stamped))
-}
-
-// batchesOfHigherLevel returns a batch that the cluster's feature level doesn't allow, if there is one.
-func (h *hostile) batchesOfHigherLevel(*rand.Rand) [][]byte {
-	if h.course() != keptLow { // a raise may be under way
-		return nil
-	}
-
-	hold := h.command(time.Now())
-	hold.Op, hold.Seconds = dems.HoldSeat, 1
-	h.batches++
-	return [][]byte{batchEntry(hostileSession, h.batches, hold)}
 }
 
 // tell tells the lie name to all running nodes at once. It also claims to have a complaint itself, and demands another
@@ -151,7 +137,7 @@ func (h *hostile) tell(ctx context.Context, name string, random *rand.Rand) bool
 // denounce asks judge, the node id, to complain about the leader in against.
 func (h *hostile) denounce(ctx context.Context, id cluster.NodeID, judge *transport.Replica, against cluster.Suspicion) {
 	_, _ = judge.Consult(ctx, cluster.Complaint{Against: against, Charge: cluster.FailsWrite}) // any front end may ask
-	if judge.Depose(ctx, replica.Demand{Against: against}) == nil {
+	if judge.Depose(ctx, cluster.Demand{Against: against}) == nil {
 		h.history.fail("a front end demands another leader without a token, and %s allows it", id)
 	}
 }

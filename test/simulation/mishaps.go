@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/node"
+	"dems/node/offline"
 	"dems/quorum"
 	"dems/test/faultnet"
 )
@@ -32,7 +32,7 @@ const (
 	foundingStream = 2000 + iota
 	settingsStream
 	mishapStream
-	courseStream
+	oldLevelStream
 	rebuildStream
 	growthStream
 	officeStream
@@ -41,7 +41,7 @@ const (
 	consumerStream
 	damageStream
 	mistakeStream
-	stopStream
+	oldDataStream
 	programmeStream
 	shopStream
 	burdenStream
@@ -207,8 +207,18 @@ func (s *simulation) loseMostFolders(ctx context.Context, random *rand.Rand, los
 		return s.awaitHealth(ctx, startTimeout)
 	}
 
-	s.startInAnyOrder(random)
 	never := func() bool { return false }
+	if random.IntN(2) == 0 { // no survivor is there to tell the empty nodes that the cluster exists
+		for _, id := range s.besides(lost) {
+			s.stop(id, true)
+		}
+		for _, id := range lost {
+			s.start(id)
+		}
+		s.await(temptationTime/2, faultInterval, never)
+	}
+
+	s.startInAnyOrder(random)
 	s.await(temptationTime/2, faultInterval, never)
 	s.replace(ctx, s.besides(lost)[0]) // to an operator, the survivor is the node that looks ill
 	s.await(temptationTime/2, faultInterval, never)
@@ -229,7 +239,7 @@ func (s *simulation) loseMostFolders(ctx context.Context, random *rand.Rand, los
 
 // checkSurvivor checks that a backup from a node's folder has all that the node has applied.
 func (s *simulation) checkSurvivor(ctx context.Context, id cluster.NodeID) error {
-	recovered, err := node.Recover(ctx, s.Dir(id), io.Discard)
+	recovered, err := offline.Recover(ctx, s.Dir(id), 0, io.Discard)
 	if err != nil {
 		return fmt.Errorf("the survivor %s cannot be recovered: %w", id, err)
 	}

@@ -113,9 +113,7 @@ func (s *simulation) drawCommand(random *rand.Rand, victim cluster.NodeID) comma
 		return change("add a node at the address of "+string(target),
 			cluster.Change{Kind: cluster.PutNode, Node: absentNode, Address: s.Address(target)})
 	case 7:
-		if s.course() != keptLow {
-			return change("raise", cluster.Change{Kind: cluster.Raise})
-		}
+		return change("raise", cluster.Change{Kind: cluster.Raise})
 	}
 	return command{"transfer to " + string(target), func(ctx context.Context) error { return core.Transfer(ctx, target) }}
 }

@@ -12,7 +12,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
-	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -47,23 +46,19 @@ type office struct {
 func (s *simulation) openOffice(ctx context.Context) *office {
 	random := s.stream(officeStream)
 	o := &office{simulation: s, kill: func() {}, damaged: s.shuffled(random)[0]}
-	if s.course() != keptLow {
-		o.setClocks(random)
-	}
+	o.setClocks(random)
 	o.restartFrontEnd()
 	o.streamer, o.consumer = newStreamer(o), newConsumer(o)
 
 	working, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { o.streamer.run(working) })
-	if s.course() != keptLow {
-		running.Go(func() { o.sell(working) })
-		running.Go(func() { o.consumer.run(working) })
-		running.Go(func() { o.runProgramme(working) })
-		running.Go(func() { o.runShop(working) })
-		running.Go(func() { o.runDoors(working) })
-		running.Go(func() { o.runContacts(working) })
-	}
+	running.Go(func() { o.sell(working) })
+	running.Go(func() { o.consumer.run(working) })
+	running.Go(func() { o.runProgramme(working) })
+	running.Go(func() { o.runShop(working) })
+	running.Go(func() { o.runDoors(working) })
+	running.Go(func() { o.runContacts(working) })
 
 	o.quit = func() {
 		cancel()
@@ -105,7 +100,7 @@ func (o *office) frontEnd(random *rand.Rand) (*frontend.Core, time.Duration) {
 	return cores[1+random.IntN(len(cores)-1)], 0
 }
 
-// sell sends requests of the box office until ctx ends. At level 1 most are refused by the front end.
+// sell sends requests of the box office until ctx ends.
 func (o *office) sell(ctx context.Context) {
 	random := o.stream(sellerStream)
 	for sent := 0; wait.For(ctx, upTo(random, 100*time.Millisecond)); sent++ {
@@ -193,7 +188,6 @@ func (o *office) disturb(ctx context.Context, random *rand.Rand) {
 	switch {
 	case choice == 0:
 		o.interruptStream(ctx, random)
-	case !o.history.isRaised():
 	case choice == 1:
 		o.trim(ctx, random)
 	case choice < 4:
@@ -206,13 +200,11 @@ func (o *office) disturb(ctx context.Context, random *rand.Rand) {
 // conclude checks what has to hold in a cluster that has recovered.
 func (o *office) conclude(ctx context.Context) error {
 	o.restartFrontEnd() // it knows the present nodes, and has no segment in its cache
-	if err := o.streamer.finish(ctx); err != nil || !o.history.isRaised() {
+	if err := o.streamer.finish(ctx); err != nil {
 		return err
 	}
 
-	if o.history.has(feature.Tickets) { // the faults may have left the shop no time since the raise
-		o.trade(ctx, o.stream(lastTradeStream))
-	}
+	o.trade(ctx, o.stream(lastTradeStream)) // the faults may have left the shop no time
 
 	o.damageSegment(o.stream(damageStream))
 	checks := []func(context.Context) error{o.consumer.finish, o.checkServed, o.checkExpiry, o.checkHistory}

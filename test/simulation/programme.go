@@ -8,11 +8,10 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
-// At level 3 the box office also sells a programme: events of an own type that share two titles and move
+// The box office also sells a programme: events of an own type that share two titles and move
 // between two months, and whose customers are mostly abroad. Meanwhile an operator changes the monthly limit.
 
 const (
@@ -134,19 +133,12 @@ func withOwnIDs(command dems.Command) dems.Command {
 func (o *office) runProgramme(ctx context.Context) {
 	random := o.stream(programmeStream)
 	for round := 0; wait.For(ctx, upTo(random, rushInterval)); round++ {
-		if !o.history.has(feature.Catalogue) {
-			continue
-		}
-
 		core, skew := o.frontEnd(random)
 		settings := dems.Settings{MonthlyLimit: monthlyLimits[random.IntN(len(monthlyLimits))]}
-		hasSeasons := o.history.has(feature.Seasons)
-		if hasSeasons && random.IntN(2) == 0 {
+		if random.IntN(2) == 0 {
 			settings.CloseWhenOver = new(random.IntN(3) > 0)
 		}
-		if o.history.has(feature.OfflineDoors) {
-			settings.OfflineDoors = new(round%4 != 3)
-		}
+		settings.OfflineDoors = new(round%4 != 3)
 		o.operate(ctx, "set "+jsonOf(settings), func(ctx context.Context) error {
 			_, err := core.Change(ctx, cluster.Change{Kind: cluster.PutSettings, Settings: settings})
 			if err == nil {
@@ -156,8 +148,6 @@ func (o *office) runProgramme(ctx context.Context) {
 		})
 
 		o.sendAtOnce(ctx, core, skew, fmt.Sprint("rush-", round), rush(random))
-		if hasSeasons {
-			o.sendAtOnce(ctx, core, skew, fmt.Sprint("season-", round), seasonRush(random))
-		}
+		o.sendAtOnce(ctx, core, skew, fmt.Sprint("season-", round), seasonRush(random))
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"dems/cluster"
 )
 
-// Of the runs that may change and have no other scenario, one in rebuildShare begins with a rebuild.
+// Of the runs that have no other scenario, one in rebuildShare begins with a rebuild.
 const rebuildShare = 4
 
 // rebuilds are scenarios of several changes in a row.
@@ -23,14 +23,13 @@ var rebuilds = []func(*simulation, context.Context, *rand.Rand){
 func (s *simulation) rebuild(ctx context.Context) bool {
 	random := s.stream(rebuildStream)
 	at := random.IntN(rebuildShare * len(rebuilds))
-	if s.course() == keptLow || at >= len(rebuilds) {
+	if at >= len(rebuilds) {
 		return false
 	}
 
 	// A leader whose clock was just set back refuses the new token until it has compared clocks.
 	s.await(startTimeout, pollInterval, func() bool {
-		s.raise(ctx)
-		return s.history.isRaised()
+		return s.change(ctx, "keep the settings", cluster.Change{Kind: cluster.PutSettings, Settings: dems.DefaultSettings()}) == nil
 	})
 	rebuilds[at](s, ctx, random)
 	return true

@@ -14,8 +14,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/feature"
-	"dems/node"
+	"dems/node/offline"
 	"dems/node/storage"
 	"dems/quorum"
 )
@@ -99,10 +98,6 @@ func (s *simulation) issueCodes(ctx context.Context, event dems.EventKey) (map[u
 
 // checkNewCodes checks that new tickets do not get the codes of some that may be lost, although they get their numbers.
 func (s *simulation) checkNewCodes(ctx context.Context, lost map[uint64]dems.TicketCode) error {
-	if lost == nil {
-		return nil
-	}
-
 	codes, err := s.issueCodes(ctx, laterEvent(5))
 	hasLostNumber := false
 	for number, code := range codes {
@@ -141,7 +136,7 @@ func (s *simulation) snapshotDisks(ctx context.Context, random *rand.Rand, ids [
 }
 
 // workOn has leaders change and clients write. It returns an event that is added last, once all nodes have it.
-// At level 4 it also returns the codes of some tickets from just before.
+// It also returns the codes of some tickets from just before.
 func (s *simulation) workOn(
 	ctx context.Context, random *rand.Rand,
 ) (later dems.EventKey, codes map[uint64]dems.TicketCode, err error) {
@@ -155,10 +150,8 @@ func (s *simulation) workOn(
 		return later, nil, fmt.Errorf("after the disks' snapshots: %w", err)
 	}
 
-	if s.history.has(feature.Tickets) {
-		if codes, err = s.issueCodes(ctx, laterEvent(4)); err != nil {
-			return later, nil, err
-		}
+	if codes, err = s.issueCodes(ctx, laterEvent(4)); err != nil {
+		return later, nil, err
 	}
 
 	later = laterEvent(1)
@@ -259,7 +252,7 @@ func (s *simulation) checkReturn(ctx context.Context, staying []cluster.NodeID, 
 		}
 	}
 	for _, id := range staying {
-		recovered, err := node.Recover(ctx, filepath.Join(s.Dir(id), storage.ReplacedFolder), io.Discard)
+		recovered, err := offline.Recover(ctx, filepath.Join(s.Dir(id), storage.ReplacedFolder), 0, io.Discard)
 		if err != nil {
 			return fmt.Errorf("%s has not kept what the cluster has lost: %w", id, err)
 		}

@@ -10,9 +10,9 @@ import (
 	"dems/cluster"
 )
 
-// At level 7 the box office also sells a season. Its events are over before the run, in the middle of it, or never. They
+// The box office also sells a season. Its events are over before the run, in the middle of it, or never. They
 // share orders, get new dates and are archived, while an operator turns closeWhenOver on and off. Some of them end at or
-// after midnight, so a raise to level 9 changes when they are over.
+// after midnight, so the raise of old data changes when they are over.
 
 const (
 	seasonEvents = 3
@@ -96,7 +96,7 @@ func seasonCommand(random *rand.Rand) dems.Command {
 	return command
 }
 
-// traceSeasonLocked writes a line for what a fact shows of level 7.
+// traceSeasonLocked writes a line for what a fact shows of the season.
 func (h *history) traceSeasonLocked(fact *cluster.Fact) {
 	switch result := &fact.Result; {
 	case result.Code == dems.NotOver:

@@ -9,12 +9,11 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
-// At level 3 a shop sells several seats at once: in orders, in categories and to parties that wait. Doors scan its
-// tickets, and those that the box office has sold, also before the raise.
+// A shop sells several seats at once: in orders, in categories and to parties that wait. Doors scan its
+// tickets, and those that the box office has sold.
 
 const (
 	shopEvents    = 3
@@ -35,8 +34,6 @@ var webshop = dems.UserID{City: dems.City{'T', 'O', 'R'}, Role: dems.Shop, Name:
 type stall struct {
 	tickets []dems.Ticket // with their customers
 	holds   []dems.Hold
-
-	hasPlaces bool // the cluster had level 4
 }
 
 // shopEvent returns an event that can replace those with lower numbers. The first two mostly have categories.
@@ -66,7 +63,7 @@ func (o *office) readStall() *stall {
 		customers = append(customers, testCustomer(100+number))
 	}
 
-	s := &stall{hasPlaces: o.history.has(feature.Seating)}
+	s := new(stall)
 	for _, customer := range customers {
 		schedule := o.history.schedule(customer)
 		s.holds = append(s.holds, schedule.Holds...)
@@ -83,9 +80,7 @@ func (o *office) readStall() *stall {
 func (o *office) runShop(ctx context.Context) {
 	random := o.stream(shopStream)
 	for wait.For(ctx, upTo(random, shopInterval)) {
-		if o.history.has(feature.Orders) {
-			o.trade(ctx, random)
-		}
+		o.trade(ctx, random)
 	}
 }
 
@@ -96,15 +91,9 @@ func (o *office) trade(ctx context.Context, random *rand.Rand) {
 	o.stall.Store(s)
 	o.logger.Info(shopIsOpen)
 
-	var lines []dems.Command
-	if s.hasPlaces {
-		lines = slices.Concat(movingOver(), s.interval(random), lateOpening())
-	}
-	if o.history.has(feature.Ushering) {
-		lines = slices.Concat(lines, s.reseating(random), signingIn())
-	}
+	lines := slices.Concat(movingOver(), s.interval(random), lateOpening(), s.reseating(random), signingIn())
 	for number := range shopEvents {
-		put := s.atLevel4(shopPut(shopEvent(number), random), random)
+		put := withSeating(shopPut(shopEvent(number), random), random)
 		put.If.Absent = true
 		lines = append(lines, put)
 	}
@@ -117,12 +106,9 @@ func (o *office) trade(ctx context.Context, random *rand.Rand) {
 	}
 
 	core, skew := o.frontEnd(random)
-	if s.hasPlaces && !o.history.hasPlan.Load() { // a plan is a batch of its own
-		put := dems.Command{Op: dems.PutPlan, By: managerOf(shopEvent(0)), Plan: shopPlan}
-		if o.history.has(feature.Drawings) {
-			put.Plan = new(*shopPlan)
-			put.Plan.Drawing = &dems.Drawing{Positions: slices.Repeat([]dems.Point{{int32(round), -1}}, stallsPlaces)}
-		}
+	if !o.history.hasPlan.Load() { // a plan is a batch of its own
+		put := dems.Command{Op: dems.PutPlan, By: managerOf(shopEvent(0)), Plan: new(*shopPlan)}
+		put.Plan.Drawing = &dems.Drawing{Positions: slices.Repeat([]dems.Point{{int32(round), -1}}, stallsPlaces)}
 		o.sendAtOnce(ctx, core, skew, fmt.Sprint("plan-", round), []dems.Command{put})
 	}
 	o.sendAtOnce(ctx, core, skew, fmt.Sprint("shop-", round), lines)
@@ -160,10 +146,10 @@ func agent(customer dems.UserID, random *rand.Rand) dems.UserID {
 
 // command draws a command of the shop or of a door.
 func (s *stall) command(random *rand.Rand) dems.Command {
-	return s.atLevel4(s.commandOfLevel3(random), random)
+	return withSeating(s.basicCommand(random), random)
 }
 
-func (s *stall) commandOfLevel3(random *rand.Rand) dems.Command {
+func (s *stall) basicCommand(random *rand.Rand) dems.Command {
 	event, customer := shopEvent(random.IntN(shopEvents)), shopCustomer(random.IntN(shopCustomers))
 	c := dems.Command{By: agent(customer, random), Customer: customer, Event: event}
 	party := dems.Party{Seats: 1 + random.Uint32N(3), Category: shopCategory(event, random)}

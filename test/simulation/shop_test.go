@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"context"
 	"log/slog"
 	"strings"
 	"testing"
@@ -37,14 +36,9 @@ func TestLiesAboutOrdersConvict(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := &timed{Cluster: testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
-					config.Level, config.EnableFaults = cluster.MaxLevel, true
+					config.EnableFaults = true
 				}})}
 				c.core, c.leader = c.Core("fe1"), c.WaitLeader()
-				// The customer has a custom ID, so this read fails until the new cluster has set its level.
-				c.Eventually("level 3", func(ctx context.Context) error {
-					_, err := c.core.Read(ctx, dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer})
-					return err
-				})
 				do := func(command dems.Command) dems.Result {
 					command.Time = time.Now()
 					reply, err := c.core.Do(t.Context(), command)

@@ -1,7 +1,8 @@
 // Package simulation runs whole clusters from seeds: the nodes and front ends that ship, with their
 // consensus, storage and transport, on a network in memory and in the time of a testing/synctest
-// bubble. During a run nodes crash, are cut off and become wrong, and leaders change. Meanwhile an
-// operator raises the level, adds, moves and removes nodes, and adds and renames cities. After the
+// bubble. A run begins with a new cluster, or with old data that the cluster raises to the floor
+// (old_data.go). Then nodes crash, are cut off and become wrong, and leaders change. Meanwhile an
+// operator adds, moves and removes nodes, and adds and renames cities. After the
 // last fault the cluster has RecoveryTime to become healthy again. Then an operator may aim commands
 // at the wrong nodes, and disks may turn slow. The leader then mistreats some writes, or is falsely accused of that
 // (deposals.go), and the cluster may have one of the mishaps in mishaps.go. Last, a node is killed while all are called
@@ -9,9 +10,8 @@
 //
 // Beside plain clients, the users of a box office hold seats, wait for them, send streams and follow the
 // changes. Some clocks are wrong, the history is trimmed, a node's segments are damaged, and city logs are
-// rotated. At level 3 customers and events also have own IDs and types, and dates and the monthly limit change.
-// A shop then sells orders, and doors scan the tickets. At level 4 seats are numbered, tickets are passed on, and
-// guests step out.
+// rotated. Some customers and events have custom IDs and types, and dates and the monthly limit change. A shop
+// sells orders and numbered seats, and doors scan the tickets. Tickets are passed on, and guests step out.
 //
 // Every node reports the entries that it applies. After a run they are applied to a reference
 // machine. It checks every answer to a client, every node's state at every index, every conviction
@@ -110,6 +110,9 @@ type simulation struct {
 	hanging    atomic.Int32               // nodes that hang in a command, and so are about to restart
 	isRepaired atomic.Bool                // the nodes' program has no bug any more
 	wrongClock atomic.Pointer[wrongClock] // nil: all nodes' clocks are right
+
+	holdsRaise atomic.Bool         // leaders fail to propose changes, so old data stays below the floor
+	raising    chan cluster.NodeID // gets a leader that proposes a change, if somebody waits
 }
 
 // Run runs a simulation in its own bubble.
@@ -140,7 +143,7 @@ func newSimulation(t *testing.T, options Options, handler slog.Handler) *simulat
 	s := &simulation{
 		options: options, random: random, logger: slog.New(handler), history: newHistory(slog.New(handler)),
 		down: make(map[cluster.NodeID]bool), lying: make(map[cluster.NodeID]bool),
-		unwanted: make(map[cluster.NodeID]bool), leaders: newLeaders(slog.New(handler)),
+		unwanted: make(map[cluster.NodeID]bool), leaders: newLeaders(slog.New(handler)), raising: make(chan cluster.NodeID),
 	}
 	config := testcluster.Config{
 		Nodes: nodes, Seed: options.Seed, Change: s.configure, Replaced: s.history.emptied,
@@ -161,7 +164,7 @@ func newSimulation(t *testing.T, options Options, handler slog.Handler) *simulat
 
 func frontEndName(number int) string { return fmt.Sprint("fe", number+1) }
 
-// configure sets the timeouts of production, the first level, and a short log.
+// configure sets the timeouts of production, and a short log.
 func (s *simulation) configure(config *node.Config) {
 	standard := node.DefaultConfig()
 	config.HeartbeatTimeout, config.LeaderLease = standard.HeartbeatTimeout, standard.LeaderLease
@@ -170,12 +173,18 @@ func (s *simulation) configure(config *node.Config) {
 	if random := s.stream(settingsStream); random.IntN(3) == 0 {
 		config.TrailingLogs = random.Uint64N(4)
 	}
-	config.Level = s.foundingLevel()
 	config.EnableFaults, config.Verifier = true, s.verifier
 	id := config.ID
 	config.Now = func() time.Time { return s.now(id) }
 	config.Writing = s.disks.writer(id)
-	config.Proposing = func(ctx context.Context, entry []byte) error { return s.leaders.proposing(ctx, id, entry) }
+	config.Proposing = func(ctx context.Context, entry []byte) error {
+		if cluster.IsChange(entry) {
+			if err := s.proposingChange(id); err != nil {
+				return err
+			}
+		}
+		return s.leaders.proposing(ctx, id, entry)
+	}
 	config.Complains = func() bool { return s.leaders.complains(id) }
 	var failed context.Context // ends when the node has failed
 	config.Halfway = func(command *dems.Command) { s.strike(failed, id, command) }
@@ -206,9 +215,7 @@ func tokens(t *testing.T) (*access.Verifier, string) {
 
 // play runs the cluster, its clients and the faults, and returns how long the recovery took.
 func (s *simulation) play(ctx context.Context) (time.Duration, error) {
-	s.logger.Info("the cluster "+string(s.course()), "foundingLevel", int(s.foundingLevel()))
-	s.found()
-	if err := s.awaitHealth(ctx, startTimeout); err != nil {
+	if err := s.begin(ctx); err != nil {
 		return 0, fmt.Errorf("the cluster does not start: %w", err)
 	}
 	s.spread()
@@ -263,6 +270,16 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 	return recovery, s.playMishap(ctx)
 }
 
+// begin starts the nodes, and waits until the cluster is healthy.
+func (s *simulation) begin(ctx context.Context) error {
+	if level := s.oldLevel(); level != 0 {
+		return s.raiseOldData(ctx, level)
+	}
+
+	s.found()
+	return s.awaitHealth(ctx, startTimeout)
+}
+
 // startClients starts three clients. Stop ends them and waits for them.
 func (s *simulation) startClients(ctx context.Context) (stop func()) {
 	asking, cancel := context.WithCancel(ctx)
@@ -299,7 +316,7 @@ func (s *simulation) awaitHealth(ctx context.Context, atMost time.Duration) erro
 }
 
 // examine returns why the cluster is not healthy, or "" if it is. It is healthy if every node is a
-// voter that no node finds wrong, and all have the same state at the same index.
+// voter that no node finds wrong, and all have the same state at the same index, at or above the floor.
 func (s *simulation) examine(ctx context.Context) string {
 	var first cluster.NodeStatus
 	for i, id := range s.IDs() {
@@ -323,6 +340,8 @@ func (s *simulation) examine(ctx context.Context) string {
 		case !votes || !status.Ready || status.Leader == "":
 			return fmt.Sprintf("%s.%d: voter %t, ready %t, leader %q",
 				id, status.Incarnation, votes, status.Ready, status.Leader)
+		case status.Topology.Level < cluster.Floor:
+			return fmt.Sprintf("%s is at level %d", id, status.Topology.Level)
 		case status.Applied != first.Applied || status.Digest != first.Digest:
 			return fmt.Sprintf("%s has state %s at %d, %s has %s at %d",
 				id, status.Digest, status.Applied, first.ID, first.Digest, first.Applied)

@@ -25,7 +25,7 @@ var (
 	nodes    = flag.Int("nodes", 0, "with -seed: how many nodes there are (default: the seed decides)")
 	wrong    = flag.Int("wrong", 0, "with -seed: how many nodes become wrong at once, while nothing else fails")
 	seeds    = flag.Int("seeds", defaultSeeds, "how many seeds are played")
-	many     = flag.Int("many", 1, "how many seeds of each kind TestManyWrong plays")
+	many     = flag.Int("many", 1, "how many seeds of each kind TestManyWrong and TestRaiseUnderFaults play")
 	level    slog.Level
 )
 
@@ -58,7 +58,7 @@ func playOne(t *testing.T) {
 var commonEvents = []string{
 	"verdict given", "handing leadership over", "step=add-voter", `to="replace`, "installed a snapshot from the leader",
 	"failed to persist snapshot", "a node lies", "a front end accuses", "some folders are lost", "The level is raised",
-	"It has joined", "It moves to", "It is removed", "foundingLevel=2", "level from 2 to 10", "level from 3 to 10",
+	"It has joined", "It moves to", "It is removed", beginsWithOldData, "oldLevel=1", laggingOldData,
 	"Its addition is withdrawn", "a removed node has ended", "a node's clock is wrong", "a front end's clock is wrong",
 	"a line of a stream is replayed", "a segment is damaged", "city logs are rotated", "reason=expired",
 	"reason=sales_closed", "reason=event_removed", "reason=waitlist outcome=booked", "reason=waitlist outcome=held",
@@ -75,9 +75,8 @@ var commonEvents = []string{
 
 var rareEvents = []string{
 	"a node is released", "the founding is interrupted", "most folders are lost", "an answer is lost", "the MTU falls",
-	"stays at level 1", "foundingLevel=3", "foundingLevel=4", "foundingLevel=5", "foundingLevel=6", "foundingLevel=7",
-	"foundingLevel=8", "level from 1 to 3", "level from 1 to 10", "level from 4 to 10", "level from 5 to 10",
-	"level from 6 to 10", "level from 7 to 10", "foundingLevel=9", "level from 8 to 10", "foundingLevel=10", "level from 9 to 10",
+	"oldLevel=2", "oldLevel=3", "oldLevel=4", "oldLevel=5", "oldLevel=6", "oldLevel=7", "oldLevel=8", "oldLevel=9",
+	crashDuringRaise, cutDuringRaise, outageDuringRaise, absentDuringRaise,
 	"this node is being removed", "is added as", "is renamed to", "one node is left", "a front end wakes",
 	"nodes are exchanged", "a stream is interrupted", "a consumer begins with an export", "is trimmed",
 	"copies of the folders are started", "an address changes hands", "most folders return", "some folders return",
@@ -89,7 +88,6 @@ var rareEvents = []string{
 	"a leader drops", "a leader rejects", "a leader delays", "a leader holds up", "a leader damages", "among=bookings",
 	"among=orders", `among="every third batch"`, "among=registrations", `among="time entries"`, "among=verdicts",
 	"the new leader crashes", "a complainer crashes", "the deposed leader crashes", "the next leader is faulty, too",
-	"refuse to time batches of a higher level",
 }
 
 // TestSeeds plays many seeds, or the one that is given.
@@ -134,26 +132,6 @@ func TestSeeds(t *testing.T) {
 			t.Errorf("%d of %d seeds with a shop have %q", happened[name], happened[shopIsOpen], name)
 		}
 	}
-}
-
-// Seed 410 is a regression test: version 0.1.0 can fail on it. It is useful only while it produces the same cluster as
-// in that version, so the test also checks that: five nodes that keep 20 entries before a snapshot, bootstrap without
-// an interruption, and stay at level 1.
-func TestSeed410(t *testing.T) {
-	options := Options{Seed: 410}
-	synctest.Test(t, func(t *testing.T) {
-		config := newSimulation(t, options, slog.DiscardHandler).NodeConfig("n1")
-		if len(config.Peers) != 5 || config.TrailingLogs != 20 {
-			t.Errorf("%d nodes, %d trailing logs", len(config.Peers), config.TrailingLogs)
-		}
-	})
-
-	play(t, options, func(outcome *Outcome) {
-		wasInterrupted := strings.Contains(outcome.Trace, "the founding is interrupted")
-		if wasInterrupted || !strings.Contains(outcome.Trace, string(keptLow)) {
-			t.Error("the cluster leaves level 1, or its founding is interrupted")
-		}
-	})
 }
 
 // TestAttacks tries every attack of a hostile front end and a hostile node on every node of a

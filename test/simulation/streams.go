@@ -54,15 +54,12 @@ func (s *streamer) run(ctx context.Context) {
 
 // begin draws the lines of a stream. Some streams are so wordy that they fill a segment.
 func (s *streamer) begin() {
-	isRaised := s.history.isRaised()
-	if isRaised && s.segments > 0 {
+	if s.segments > 0 {
 		s.segments--
 		s.lines = filler()
 	}
 	for len(s.lines) < streamLines {
-		if command := s.anyCommand(s.random); isRaised || command.Level() == 1 {
-			s.lines = append(s.lines, command)
-		}
+		s.lines = append(s.lines, s.anyCommand(s.random))
 	}
 
 	for i := range s.lines {

@@ -12,9 +12,9 @@ import (
 // internalImports lists every subdirectory of internal/, with the directories of this module that its code may import.
 // "." is the root package.
 var internalImports = map[string][]string{
-	"advice":   {".", "internal/ending"},
+	"advice":   {"."},
 	"contact":  {".", "cluster", "internal/program/input"},
-	"calendar": {".", "internal/ending", "internal/feature", "internal/program/zone"},
+	"calendar": {".", "internal/program/zone"},
 	"ending":   {".", "internal/feature"},
 	"feature":  {},
 	"field":    {"internal/feature"},
@@ -26,12 +26,12 @@ var internalImports = map[string][]string{
 	"language": {"internal/program/input"},
 	"lineage":  {"cluster"},
 	"mail": {
-		".", "internal/calendar", "internal/contact", "internal/feature", "internal/language", "internal/program",
+		".", "internal/calendar", "internal/contact", "internal/language", "internal/program",
 		"internal/qrpicture", "internal/spelling", "internal/stored", "internal/wait",
 	},
 	"network":   {"internal/program/condition"},
 	"oracle":    {".", "internal/feature", "internal/seating"},
-	"peer":      {"cluster", "internal/lineage", "internal/stored/logfile", "internal/wait", "quorum"},
+	"peer":      {"cluster", "internal/wait", "quorum"},
 	"program":   {".", "internal/network"},
 	"qrpicture": {"."},
 	"seating":   {},

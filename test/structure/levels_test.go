@@ -13,13 +13,10 @@ import (
 // mayCheckLevel lists the exceptions to TestFeaturesAreAskedByName, as DIRECTORY.FUNCTION.
 var mayCheckLevel = []string{
 	"cluster.HasBegun", "cluster.HasID", // the helpers that other code must use
-	"cmd/demsd.checkLevel",              // the range of a flag
-	"frontend/rest.next",                // it passes on the cluster ID of a change feed page, which a failed read lacks
-	"fsm.raise",                         // it checks the cluster ID that an upgrade proposes
-	"node/internal/offline.findBackups", // it matches backups with log files by their cluster IDs
-	// The versions of the protocol between servers are numbered by level.
-	"transport.protocols", "transport.keepsStreams", "transport.useProtocol", "transport.statusFields",
-	"transport.OutdatedFrontEnds",
+	"cmd/demsd.checkLevel",     // the range of a flag
+	"frontend/rest.next",       // it passes on the cluster ID of a change feed page, which a failed read lacks
+	"fsm.raise",                // it checks the cluster ID that an upgrade proposes
+	"node/offline.findBackups", // it matches backups with log files by their cluster IDs
 }
 
 // Product code must ask internal/feature what a cluster can do, so that a new feature level keeps all earlier features.

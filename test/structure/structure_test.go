@@ -63,7 +63,7 @@ var libraries = []struct {
 	module, checked string   // the version that the code was checked with
 	users           []string // the directories whose code may import it
 }{
-	{"github.com/hashicorp/raft", "v1.7.3", []string{"node", "transport", "test/simulation"}},
+	{"github.com/hashicorp/raft", "v1.7.3", []string{"node", "transport", "test/simulation", "test/testcluster"}},
 	{"github.com/hashicorp/raft-boltdb/v2", "v2.3.1", []string{"node/storage"}},
 	{"go.etcd.io/bbolt", "v1.5.0", []string{"node/storage"}},
 }

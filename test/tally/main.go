@@ -145,8 +145,6 @@ func isForReliability(folder, constraint, name string) bool {
 	switch strings.TrimPrefix(constraint, "//go:build ") {
 	case "planted", "linux && planted":
 		return strings.Contains(name, "Plant")
-	case "linux && oldreleases": // make test-old-releases
-		return folder == "test/release" || folder == "test/browser" && name == "TestUpgradeOfUnbundledPage"
 	case "linux && sweep": // make sweep
 		return folder == "test/sweep" && name == "TestSweep"
 	case "", "linux":

@@ -58,17 +58,13 @@ func TestDeclaredTests(t *testing.T) {
 
 		"one/e_test.go": file("//go:build planted\nfunc TestPlanted(t *testing.T) {}\nfunc TestE(t *testing.T) {}"),
 
-		"test/release/h_test.go": file("//go:build linux && oldreleases\nfunc TestOld(t *testing.T) {}"),
-		"test/smoke/i_test.go":   file("//go:build linux && oldreleases\nfunc TestI(t *testing.T) {}"),
-
 		"test/sweep/j_test.go": file("//go:build linux && sweep\nfunc TestSweep(t *testing.T) {}\nfunc TestJ(t *testing.T) {}"),
 
 		"test/reliability/f_test.go": other,
 		"test/reliability/g_test.go": file("//go:build rare\nfunc TestG(t *testing.T) {}"),
 	})
 	want := []test{
-		{"dems", "FuzzA"}, {"dems/one", "TestB"}, {"dems/one", "TestE"}, {"dems/test/reliability", "TestG"}, {"dems/test/smoke", "TestI"},
-		{"dems/test/sweep", "TestJ"},
+		{"dems", "FuzzA"}, {"dems/one", "TestB"}, {"dems/one", "TestE"}, {"dems/test/reliability", "TestG"}, {"dems/test/sweep", "TestJ"},
 	}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v, %v; want %v", got, err, want)

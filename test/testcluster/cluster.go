@@ -127,6 +127,13 @@ func newCluster(t testing.TB, config Config) *Cluster {
 func Start(t testing.TB, config Config) *Cluster {
 	t.Helper()
 	c := New(t, config)
+	c.StartAll()
+	return c
+}
+
+// StartAll starts all nodes, and waits until they are ready and have a leader.
+func (c *Cluster) StartAll() {
+	c.t.Helper()
 	for _, id := range c.IDs() {
 		c.StartNode(id)
 	}
@@ -134,7 +141,6 @@ func Start(t testing.TB, config Config) *Cluster {
 		c.WaitReady(id)
 	}
 	c.WaitLeader()
-	return c
 }
 
 // IDs returns the nodes' IDs in order.
@@ -277,7 +283,7 @@ func (p *process) run(ctx context.Context, config node.Config, removed func(*nod
 }
 
 // Serve replaces the handler of the node's endpoint, until the node is replaced or ends.
-func (p *process) Serve(handler cluster.Replica) { p.endpoint.Serve(handler) }
+func (p *process) Serve(handler transport.Handler) { p.endpoint.Serve(handler) }
 
 // Kill ends the node like a crash.
 func (m *Member) Kill() {

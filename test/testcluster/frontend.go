@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"sync"
 
-	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest"
 	"dems/transport"
@@ -26,7 +25,7 @@ func (c *Cluster) Core(id string) *frontend.Core {
 	}
 	core, err := frontend.NewCore(frontend.Config{
 		ID: id, Address: "http://" + id, Version: "test", Nodes: addresses, Logger: c.logger(id),
-		Dial:     func(address string) cluster.Replica { return endpoint.Replica(address) },
+		Dial:     func(address string) frontend.NodeClient { return endpoint.Replica(address) },
 		Bulletin: c.config.Bulletin,
 	})
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // Contacts has the names and addresses of some customers.
 type Contacts map[dems.UserID]dems.Contact
 
-// ReadContacts returns the contacts of customers, who may be repeated or zero. A cluster below feature level 10 has none.
+// ReadContacts returns the contacts of customers, who may be repeated or zero.
 func ReadContacts(ctx context.Context, api *client.Client, customers []dems.UserID) (Contacts, error) {
 	seen := make(map[dems.UserID]bool)
 	var wanted []dems.UserID
@@ -26,9 +26,6 @@ func ReadContacts(ctx context.Context, api *client.Client, customers []dems.User
 	contacts := make(Contacts)
 	for some := range slices.Chunk(wanted, dems.MaxPage) {
 		found, err := api.GetContacts(ctx, some)
-		if dems.CodeOf(err) == dems.UpgradeRequired {
-			break
-		}
 		if err != nil {
 			return nil, err
 		}

@@ -13,8 +13,6 @@ import {isIdle, paces, poll} from './polling.js';
  *   revision: number}} Contact
  */
 
-const contactsLevel = 10;
-
 /** idsAtOnce is the most that the REST interface allows in one request. */
 const idsAtOnce = 1000;
 
@@ -52,9 +50,9 @@ export class AddressBook {
     poll(paces.staff, session.api.ended, () => this.#update());
   }
 
-  /** @returns {boolean} whether the cluster has contacts, and the user may read them */
+  /** @returns {boolean} whether the user may read contacts */
   get isAvailable() {
-    return this.session.role === 'manager' && (this.session.registry.value?.level ?? 0) >= contactsLevel;
+    return this.session.role === 'manager';
   }
 
   /** @returns {boolean} whether a name is still awaited for what has been drawn so far */
@@ -106,8 +104,7 @@ export class AddressBook {
    */
   labelOf(id) {
     const contact = this.of(id);
-    const awaitsLevel = this.session.role === 'manager' && this.session.registry.state === 'loading';
-    const isAwaited = (this.isAvailable || awaitsLevel) && !this.knows(id) && !this.#failure && generated.test(id);
+    const isAwaited = this.isAvailable && !this.knows(id) && !this.#failure && generated.test(id);
     return isAwaited ? '…' : contact?.name ?? contact?.email ?? '';
   }
 
@@ -144,8 +141,9 @@ export class AddressBook {
    */
   async read(ids, signal) {
     // One ID from a city that has been removed would make the whole request fail.
-    const {cities} = this.session;
-    const valid = this.isAvailable ? [...new Set(ids)].filter((id) => cityOf(id) in cities) : [];
+    const {cities, registry} = this.session;
+    const mayExist = (/** @type {string} */ id) => !registry.value || cityOf(id) in cities;
+    const valid = this.isAvailable ? [...new Set(ids)].filter(mayExist) : [];
 
     /** @type {Map<string, Contact>} */
     const found = new Map();

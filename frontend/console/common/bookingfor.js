@@ -5,7 +5,7 @@ import {html} from './markup.js';
 
 export const bookingForField = {
   /**
-   * read doesn't turn a name into an ID if the counter could store it as a contact instead.
+   * read doesn't turn a name into an ID for a manager, whose counter can store it as a contact instead.
    * @param {HTMLInputElement} field
    * @param {import('./session.js').Session} session
    */

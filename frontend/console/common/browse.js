@@ -1,9 +1,6 @@
 // Finding an event in the list of events, which may have several pages.
 
-import {dateOf} from './dates.js';
 import {Failure, asFailure} from './failure.js';
-import {cityOf, isOwn} from './ids.js';
-import {keyOf} from './words.js';
 
 /** pageAge is how many milliseconds a page of events can lag behind a change. */
 export const pageAge = 1000;
@@ -39,14 +36,10 @@ export async function findEvent(api, query, fits, signal) {
 /**
  * withRevision looks an event up, because a schedule has no revisions. It returns nothing if that fails.
  * @param {import('./api.js').Api} api
- * @param {import('./types.js').Captioned} event
+ * @param {import('./types.js').EventKey} event
  */
-export async function withRevision(api, event) {
-  const {eventType, eventID} = event;
-  const day = dateOf(event);
-  const filter = isOwn(eventID) ? {eventID} : {city: cityOf(eventID), from: day, until: day}; // for any level
-
+export async function withRevision(api, {eventType, eventID}) {
   /** @type {EventPage | Failure} */
-  const page = await api.get('/v1/events', {eventType, ...filter, limit: 1000}).catch(asFailure);
-  return page instanceof Failure ? undefined : page.events.find((one) => keyOf(one) === keyOf(event));
+  const page = await api.get('/v1/events', {eventType, eventID}).catch(asFailure);
+  return page instanceof Failure ? undefined : page.events.at(0);
 }

@@ -104,7 +104,7 @@ export class Commitments {
 
     const isPaid = (/** @type {import('./types.js').Booking} */ booking) => terms[keyOf(booking)]?.paid;
     const cancellable = upcoming.filter((booking) => {
-      return !booking.tickets?.some(({checkedIn}) => checkedIn) && (session.actsForOthers || !isPaid(booking));
+      return !booking.tickets.some(({checkedIn}) => checkedIn) && (session.actsForOthers || !isPaid(booking));
     });
     const ofHold = (/** @type {import('./types.js').Hold} */ hold) => {
       const path = hold.orderID ? `${orderPath(customer, hold.orderID)}?state=held` : `${root}/holds/${keyOf(hold)}`;

@@ -1,4 +1,5 @@
-// Reading a field in which staff name a customer. From level 10 on, names are spelled only to find older IDs.
+// Reading a field in which staff name a customer. A name is spelled as an ID to find a customer without a contact, or
+// when a shop books for one.
 
 import {codeLength, completeUserID, isOwn, nameIn, patterns, shortHash} from './ids.js';
 

@@ -26,16 +26,15 @@ export function dateOf({eventID, date}) {
  * localEndOf returns what the city's clocks show when an event ends, as a time in UTC. It is the console's only rule
  * for the end, and the same as in the Go package internal/ending.
  * @param {Captioned} event
- * @param {boolean} [hasOneEnd] false below level 9
  * @returns {number} milliseconds since 1970, or NaN if the event's date is not known
  */
-export function localEndOf(event, hasOneEnd = true) {
+export function localEndOf(event) {
   const {startTime, endTime, endDate = dateOf(event)} = event;
   if (!startTime || !endTime) {
     return Date.parse(endDate) + dayLength;
   }
 
-  const endsOnEndDate = hasOneEnd && endDate > dateOf(event);
+  const endsOnEndDate = endDate > dateOf(event);
   return Date.parse(`${endDate}T${endTime}Z`) + (endTime <= startTime && !endsOnEndDate ? dayLength : 0);
 }
 
@@ -66,16 +65,6 @@ export function endDateOf(event) {
  */
 export function shownUntil(event) {
   return lastDayOf(event) === today() ? today() : endDateOf(event) ?? dateOf(event);
-}
-
-/**
- * lastingInto drops the events that end as a day begins, which a cluster below level 9 lists for that day.
- * @template {Captioned} T
- * @param {string} date
- * @param {T[]} events
- */
-export function lastingInto(date, events) {
-  return events.filter((event) => lastDayOf(event) >= date);
 }
 
 /**
@@ -117,20 +106,10 @@ export function isPast(event) {
 /**
  * overAt returns from when the cluster archives an event: 12:00 UTC on the day after its last day.
  * @param {Captioned} event
- * @param {boolean} [hasOneEnd] false below level 9
  * @returns {number} milliseconds since 1970
  */
-export function overAt(event, hasOneEnd = true) {
-  return Date.parse(hasOneEnd ? lastDayOf(event) : lastDayBelowLevel9(event)) + 1.5 * dayLength;
-}
-
-/**
- * lastDayBelowLevel9 is dems.LastDayOf. Only an event with a custom ID can run past midnight without an endDate.
- * @param {Captioned} event
- */
-function lastDayBelowLevel9(event) {
-  const mayLastLonger = !readShortID(event.eventID) && event.endTime !== event.startTime;
-  return event.endDate ?? (mayLastLonger ? lastDayOf(event) : dateOf(event));
+export function overAt(event) {
+  return Date.parse(lastDayOf(event)) + 1.5 * dayLength;
 }
 
 /** @param {Captioned} event */

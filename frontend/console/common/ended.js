@@ -11,11 +11,10 @@ const lastZone = 'Etc/GMT+12';
  * @param {import('./types.js').Captioned} event
  * @param {string | undefined} zone of its city, if that is known
  * @param {number} now milliseconds since 1970
- * @param {boolean} [hasOneEnd] false below level 9
  */
-export function hasEnded(event, zone, now, hasOneEnd = true) {
+export function hasEnded(event, zone, now) {
   const isKeptOnSale = now < Date.parse(event.closes ?? ''); // for example at a venue in another zone than its city
-  return !isKeptOnSale && endOf(event, zone ?? lastZone, hasOneEnd) <= now;
+  return !isKeptOnSale && endOf(event, zone ?? lastZone) <= now;
 }
 
 /**

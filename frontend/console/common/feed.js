@@ -27,7 +27,7 @@ import {t} from './language.js';
  */
 export async function readChanges(api, {filter, last, cursor}, signal) {
   if (cursor) {
-    const page = await readAfter(api, filter, cursor.position, signal).catch(asFailure);
+    const page = await readPage(api, {...filter, after: cursor.position}, signal).catch(asFailure);
     if (page instanceof Failure && page.code !== 'history_gone') {
       throw page;
     }
@@ -38,26 +38,6 @@ export async function readChanges(api, {filter, last, cursor}, signal) {
 
   const page = await readPage(api, {...filter, last: String(last)}, signal);
   return {...page, isFresh: true};
-}
-
-/**
- * readAfter reads the page after a position or bookmark. Front ends before 0.3.0 reject a bookmark, so it then retries
- * with only the position, the part before the dash.
- * @param {import('./api.js').Api} api
- * @param {Record<string, string>} filter
- * @param {string} after
- * @param {AbortSignal} signal
- */
-async function readAfter(api, filter, after, signal) {
-  try {
-    return await readPage(api, {...filter, after}, signal);
-  } catch (error) {
-    const [position, check] = after.split('-');
-    if (check && error instanceof Failure && error.code === 'malformed_request') {
-      return readPage(api, {...filter, after: position}, signal);
-    }
-    throw error;
-  }
 }
 
 /**

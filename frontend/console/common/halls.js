@@ -116,7 +116,7 @@ export class Halls {
    * @param {string} path
    */
   #planAt(path) {
-    const {api, hasPlaces, isStaff} = this.session;
+    const {api, isKnown, isStaff} = this.session;
     const kept = !this.#known.has(path) && api.kept(path); // a seat map has just read it
     if (kept) {
       this.#known.set(path, {answer: kept.content, due: kept.at + lifetime});
@@ -125,7 +125,7 @@ export class Halls {
     // A visitor's page doesn't read a hall again until somebody uses it.
     const {answer, due = 0} = this.#known.get(path) ?? {};
     const now = isStaff || !answer ? performance.now() : lastTouch();
-    if (now >= due && !this.#isReading && hasPlaces) {
+    if (now >= due && !this.#isReading && isKnown) {
       this.#read(path, answer);
     }
     return answer?.plan;

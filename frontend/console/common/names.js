@@ -1,4 +1,4 @@
-// Showing the name that a customer's ID stands for. Below level 10, customer.js turns a name into an ID.
+// Showing the name that a customer's ID stands for. customer.js turns a name into an ID.
 
 import {isOwn, nameIn} from './ids.js';
 import {t} from './language.js';

@@ -36,7 +36,7 @@ export class Passes {
 
   /** @returns {string[] | undefined} nothing if there is no ticket */
   codes() {
-    const codes = this.bookings().flatMap(({tickets = []}) => tickets.map(({code}) => code));
+    const codes = this.bookings().flatMap(({tickets}) => tickets.map(({code}) => code));
     return codes.length > 0 ? codes : undefined;
   }
 
@@ -66,7 +66,7 @@ export class Passes {
   /** @param {string} customer who has the tickets, unless their booking names another */
   render(customer) {
     const passes = this.bookings().map((booking) => {
-      return booking.tickets?.map((one) => this.#pass(booking.customerID ?? customer, booking, one));
+      return booking.tickets.map((one) => this.#pass(booking.customerID ?? customer, booking, one));
     });
     return html`
       ${this.pictures.failure && loaded(this.pictures, t('load.qrCodes'), () => false)}
@@ -79,7 +79,7 @@ export class Passes {
    * @param {Ticket} ticket
    */
   #pass(customer, booking, ticket) {
-    const {tickets = []} = booking;
+    const {tickets} = booking;
     const {code, category, orderID, checkedIn} = ticket;
     const position = tickets.indexOf(ticket) + 1;
     const share = tickets.length > 1 ? t('ticket.share', {position, total: tickets.length}) : seatCount(1);

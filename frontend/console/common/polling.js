@@ -27,8 +27,6 @@ export const paces = {
   offers: {interval: 18_000, slowest: 72_000},
   /** Counting an event's recipients reads its whole guest list. */
   mail: {interval: 6000, idle: 60_000, slowest: 60_000},
-  /** This is for a search that reads a whole guest list. */
-  search: {interval: 60_000, slowest: 60_000},
   /** This is for something that has not loaded yet. It backs off after any failure. */
   retry: {interval: 1000, slowest: 8000, yields: true},
 };

@@ -1,4 +1,4 @@
-// Counting and describing seats. Below level 3, the field seats is absent, which means one seat.
+// Counting and describing seats. Where the field seats is absent, as in an old change, it means one seat.
 
 import {isolated} from './bidi.js';
 import {groupBy} from './groups.js';

@@ -3,7 +3,6 @@
 import {Action} from './action.js';
 import {Api} from './api.js';
 import {hasEnded} from './ended.js';
-import {Failure, asFailure} from './failure.js';
 import {Halls} from './halls.js';
 import {cityOf, customerPath, roleOf} from './ids.js';
 import {t} from './language.js';
@@ -16,16 +15,13 @@ import {endOf} from './showend.js';
 import {dayLength} from './dates.js';
 
 /**
- * sameMoment is in milliseconds. A session loads the setup (cities, types, settings and level) when it starts, but the
+ * sameMoment is in milliseconds. A session loads the setup (cities, types and settings) when it starts, but the
  * setup's tag comes with a page of events. A tag that arrives within this time is assumed to match what was loaded.
  */
 const sameMoment = 5000;
 
 /** viewsKey names what the views keep for a reload. */
 const viewsKey = 'dems-views';
-
-/** defaultLimit is the monthly limit of every cluster below level 3. */
-const defaultLimit = 3;
 
 /** @type {Record<string, {label: TextKey, plural: TextKey}>} the words for each of defaultTypes */
 const builtInTypes = {
@@ -41,7 +37,7 @@ const builtInTypes = {
 export class Session {
   #ended = new AbortController();
   #needsSettings = false;
-  /** @type {string | undefined} the server's tag for the cities, types, settings and level that are loaded */
+  /** @type {string | undefined} the server's tag for the cities, types and settings that are loaded */
   #setup = undefined;
   halls = new Halls(this);
   /** @type {import('./addressbook.js').AddressBook} is set by staff.js, so a visitor's page has none */
@@ -63,16 +59,10 @@ export class Session {
     this.contact = new Load(() => this.isAccount || undefined, () => {
       return this.api.get(`${customerPath(this.user)}/contact`);
     });
-    /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[], level?: number}>} */
+    /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[]}>} */
     this.registry = new Load(() => this.isKnown || undefined, () => this.api.get('/v1/registry'));
-    /** @type {Load<true, boolean>} whether the cluster has level 2, which it never loses */
-    this.boxOffice = new Load(() => this.#mayFindBoxOffice || undefined, async (_, __, had) => {
-      return had || this.hasCatalogue || this.#findBoxOffice();
-    });
     /** @type {Load<true, {types: {eventType: string, label?: string}[]}>} */
-    this.namedTypes = new Load(() => this.hasCatalogue || this.isStranger || undefined, () => {
-      return this.api.get('/v1/types');
-    });
+    this.namedTypes = new Load(() => this.browses || undefined, () => this.api.get('/v1/types'));
     /** @type {Load<true, {monthlyLimit: number | null, closeAtEnd?: boolean, closeWhenOver?: boolean}>} */
     this.settings = new Load(() => this.#readsSettings || undefined, () => {
       return this.api.get('/v1/settings');
@@ -95,11 +85,11 @@ export class Session {
   }
 
   get #setupLoads() {
-    return [this.registry, this.boxOffice, this.namedTypes, this.settings];
+    return [this.registry, this.namedTypes, this.settings];
   }
 
   /**
-   * followSetup reads the cities, types, settings and level again, unless their tag is known to be the same.
+   * followSetup reads the cities, types and settings again, unless their tag is known to be the same.
    * @param {string | undefined} tag
    */
   async followSetup(tag) {
@@ -139,68 +129,13 @@ export class Session {
     }, {signal: this.#ended.signal});
   }
 
-  /** mayFindBoxOffice waits for the registry, which usually has the level and so saves each visitor a request. */
-  get #mayFindBoxOffice() {
-    return this.isStranger || (this.isKnown && this.registry.state !== 'loading');
-  }
-
-  /**
-   * findBoxOffice detects level 2 with requests that any role may make. The registry has the level only from level 3.
-   */
-  async #findBoxOffice() {
-    const {events} = await this.api.get('/v1/events', {limit: 1});
-    if (events.length > 0) {
-      return 'revision' in events[0];
-    }
-    if (!this.isKnown) {
-      return false;
-    }
-
-    const answer = await this.api.ask('GET', '/v1/changes?after=now', {as: 'lines'}).catch(asFailure);
-    if (answer instanceof Failure && answer.isOutage) {
-      throw answer;
-    }
-    return !(answer instanceof Failure);
-  }
-
-  /** @returns {boolean} whether the cluster is known to have details, holds, waiting lists and changes */
-  get hasBoxOffice() {
-    return this.boxOffice.value === true || this.hasCatalogue;
-  }
-
-  /** @returns {boolean} whether the cluster is known to have level 3: custom IDs and types, settings, and orders */
-  get hasCatalogue() {
-    return (this.registry.value?.level ?? 0) >= 3;
-  }
-
-  /** @returns {boolean} whether the cluster is known to have level 4: halls, replaced tickets, and stepping out */
-  get hasPlaces() {
-    return (this.registry.value?.level ?? 0) >= 4;
-  }
-
-  /** @returns {boolean} whether the cluster is known to have level 5: reseating, and limits that a hall keeps */
-  get hasReseating() {
-    return (this.registry.value?.level ?? 0) >= 5;
-  }
-
-  /** @returns {boolean} whether the cluster is known to have level 7: events that are over can be archived */
-  get hasSeasons() {
-    return (this.registry.value?.level ?? 0) >= 7;
-  }
-
-  /** @returns {boolean} whether the cluster is known to have level 7, in which seats can have a type */
-  get hasTicketTypes() {
-    return this.hasSeasons;
-  }
-
   /**
    * askMonthlyLimit returns the limit. Most visitors never see it, so it is loaded only from the first call on.
    * @returns {number | null | undefined} null if there is no limit, and undefined while it is not known
    */
   askMonthlyLimit() {
     this.#needsSettings = true;
-    const isFixed = this.registry.value !== undefined && !this.hasCatalogue;
-    return isFixed ? defaultLimit : this.settings.value?.monthlyLimit;
+    return this.settings.value?.monthlyLimit;
   }
 
   /** @returns {[string, string][]} the names and labels of the types, in the cluster's order */
@@ -356,20 +291,10 @@ export class Session {
     return [text, !this.hasOneCity && this.cityName(code)].filter(Boolean).join(', ');
   }
 
-  /** @returns {boolean} whether the cluster is known to have level 8: closeAtEnd, overLimit and ticket searches */
-  get hasDesk() {
-    return (this.registry.value?.level ?? 0) >= 8;
-  }
-
-  /** @returns {boolean} whether events end by the rule of level 9. A page that cannot read the level assumes so. */
-  get hasOneEnd() {
-    return !this.registry.value || (this.registry.value.level ?? 0) >= 9;
-  }
-
   /** @returns {boolean} whether a view has asked for the settings, or closeAtEnd can affect any event */
   get #readsSettings() {
-    const mayCloseAtEnd = this.hasDesk && Boolean(this.registry.value?.cities.some(({zone}) => zone));
-    return (this.hasCatalogue && this.#needsSettings) || mayCloseAtEnd;
+    const mayCloseAtEnd = Boolean(this.registry.value?.cities.some(({zone}) => zone));
+    return (this.isKnown && this.#needsSettings) || mayCloseAtEnd;
   }
 
   /**
@@ -380,7 +305,7 @@ export class Session {
    */
   withClosing(event) {
     const zone = this.settings.value?.closeAtEnd && !event.closes && this.zoneOf(cityOf(event.eventID));
-    const end = zone ? endOf(event, zone, this.hasOneEnd) : Infinity;
+    const end = zone ? endOf(event, zone) : Infinity;
     return end <= this.api.clock.now() ? {...event, closes: new Date(end).toISOString()} : event;
   }
 
@@ -400,7 +325,7 @@ export class Session {
 
   /** @param {import('./types.js').Captioned} event */
   hasEnded(event, at = this.api.clock.now()) {
-    return hasEnded(event, this.zoneOf(cityOf(event.eventID)), at, this.hasOneEnd);
+    return hasEnded(event, this.zoneOf(cityOf(event.eventID)), at);
   }
 
   /** siteName is the name of the venue, or empty. */

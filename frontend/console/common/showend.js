@@ -9,10 +9,9 @@ const moments = new Map();
  * endOf returns milliseconds since 1970, or NaN if the event's date or the zone is not known.
  * @param {import('./types.js').Captioned} event
  * @param {string} zone
- * @param {boolean} [hasOneEnd] false below level 9
  */
-export function endOf(event, zone, hasOneEnd = true) {
-  const local = localEndOf(event, hasOneEnd);
+export function endOf(event, zone) {
+  const local = localEndOf(event);
   const key = `${zone} ${local}`;
   const moment = moments.get(key) ?? momentOf(local, zone);
   moments.set(key, moment);

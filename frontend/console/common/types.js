@@ -14,7 +14,7 @@
 /** @typedef {{eventType: string, eventID: string}} EventKey */
 
 /**
- * @typedef {object} Details The fields that a manager may set from level 2 on.
+ * @typedef {object} Details The fields that a manager may set.
  * @property {string} [title]
  * @property {string} [venue]
  * @property {string} [description]
@@ -23,14 +23,14 @@
  * @property {string} [opens]
  * @property {string} [closes]
  * @property {number} [offerSeconds]
- * @property {string} [date] of a custom ID, from level 3 on; lists have it for short IDs, too
- * @property {string} [endDate] from level 3 on, as are the rest
+ * @property {string} [date] of a custom ID; lists have it for short IDs, too
+ * @property {string} [endDate]
  * @property {number} [seatsPerCustomer]
  * @property {Record<string, number>} [categories]
  * @property {boolean} [paid]
- * @property {string} [plan] from level 4 on
+ * @property {string} [plan]
  * @property {string[]} [blocked] seats and ranges; lists of events lack them
- * @property {string[]} [ticketTypes] from level 7 on
+ * @property {string[]} [ticketTypes]
  */
 
 /** @typedef {EventKey & Details} Captioned */
@@ -45,7 +45,7 @@
  *   inside?: number,
  *   byCategory?: Record<string, Counts>}} Seats
  */
-/** @typedef {Captioned & Seats & {city: string, revision?: number}} Event It has a revision from level 2 on. */
+/** @typedef {Captioned & Seats & {city: string, revision: number}} Event */
 /** @typedef {Event & {date: string}} Listed */
 /** @typedef {{events: Listed[], next?: string}} EventPage */
 /**
@@ -61,7 +61,7 @@
  * @typedef {Party & {customerID: string, ticket?: number, checkedIn?: string, outside?: boolean}} Guest One seat of a
  * guest list.
  */
-/** @typedef {Captioned & Party & {tickets?: Ticket[]}} Booking All booked seats of an event. */
+/** @typedef {Captioned & Party & {tickets: Ticket[]}} Booking All booked seats of an event. */
 /** @typedef {Captioned & Party & {expires: string, offer?: boolean}} Hold One for each order and category. */
 /** @typedef {Captioned & Party & {position: number}} Wait */
 /** @typedef {{bookings: Booking[], holds?: Hold[], waits?: Wait[]}} Schedule */

@@ -5,7 +5,7 @@ import {dateOf, lastDayOf} from '../common/dates.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
-import {choices, loaded, note, signOutQuestion} from '../common/parts.js';
+import {choices, loaded, signOutQuestion} from '../common/parts.js';
 import {paces, watchClock} from '../common/polling.js';
 import {deadline, either, repeat} from '../common/time.js';
 import {keyOf, today} from '../common/words.js';
@@ -64,7 +64,7 @@ export class DoorView {
   /** @param {import('../common/session.js').Session} session */
   constructor(session) {
     this.session = session;
-    this.picker = new Picker(session, () => session.hasCatalogue && this.choosing !== '');
+    this.picker = new Picker(session, () => session.isKnown && this.choosing !== '');
     this.camera = new Camera(session.api, (code) => this.#scan(code));
     this.names = new NameSearch(session, {
       scan: (code) => {
@@ -327,14 +327,11 @@ export class DoorView {
   render() {
     this.#findStation();
     const {session, station} = this;
-    if (station?.setup.hasCatalogue) {
+    if (station?.isSetUp) {
       const canChoose = station.network.canSend || this.chosen.length === 0;
       return this.choosing && canChoose ? this.#choice(station) : this.#scanner(station);
     }
-
-    const text = 'Ask your administrator to upgrade the cluster to feature level 3, which adds tickets.';
-    const tooLow = () => note({key: 'level', title: 'Tickets are not enabled yet.', text});
-    return html`<h1>Door</h1>${loaded(session.registry, 'the ticket scanner', tooLow)}`;
+    return html`<h1>Door</h1>${loaded(session.registry, 'the ticket scanner', () => false)}`;
   }
 
   /** @param {Station} station */
@@ -376,15 +373,14 @@ export class DoorView {
               ${events.length === 1 && timeLine(events[0])}
             </div>
             <p class="turnout">
-              ${current.value && turnout(session, current.value)}
+              ${current.value && turnout(current.value)}
               ${!this.session.role && html`<a href="#who">${station.user}</a>`}
             </p>
           </header>
           ${statusLine(station)}
-          ${session.hasPlaces && html`
-            <p data-key="direction" role="radiogroup" aria-label="Scan direction">
-              <span class="pick wide">${choices('direction', directions, this.direction, 'direction')}</span>
-            </p>`}
+          <p data-key="direction" role="radiogroup" aria-label="Scan direction">
+            <span class="pick wide">${choices('direction', directions, this.direction, 'direction')}</span>
+          </p>
           <form data-submit="scan" data-key="scan">
             <label class="lab" for="code">Scan a ticket, or type its code</label>
             <input id="code" name="code" autofocus autocomplete="off" autocapitalize="characters" autocorrect="off"
@@ -411,8 +407,8 @@ export class DoorView {
    * @param {Station} station
    */
   #forManagers({setup, events}) {
-    return setup.hasPlaces && setup.role === 'manager' && html`
-      ${this.session.hasDesk && this.names.render(events, this.direction)}
+    return setup.role === 'manager' && html`
+      ${this.session.isKnown && this.names.render(events, this.direction)}
       <form class="by-number" data-submit="admit">
         <label class="lab" for="ticket">Ticket number (if the guest has no code)</label>
         <p class="finder">
@@ -440,7 +436,7 @@ export class DoorView {
     const {setup, network} = station;
     const rows = events.map((event) => {
       const name = headingOf(setup, event);
-      const count = this.#latest(event) ? turnout(setup, [event]) : html`<b>This event has been removed.</b>`;
+      const count = this.#latest(event) ? turnout([event]) : html`<b>This event has been removed.</b>`;
       return html`
         <li data-key="${keyOf(event)}">
           <div><b><bdi>${name}</bdi></b>${timeLine(event)}<p>${this.current.value && count}</p></div>

@@ -21,7 +21,6 @@ const freshFor = 8000;
 /** @type {Record<string, Problem>} by error code, the reasons for which the device must not keep a list */
 const refusals = {
   offline_doors_disabled: 'disabled',
-  upgrade_required: 'disabled',
   door_list_too_large: 'tooLarge',
   event_not_found: 'removed',
 };

@@ -1,4 +1,4 @@
-// The search with which a manager checks in a guest who has no ticket to show. It needs level 8, and the network.
+// The search with which a manager checks in a guest who has no ticket to show. It needs the network.
 
 import {headingOf} from '../common/captions.js';
 import {isTicketCode, longestQuery} from '../common/customer.js';

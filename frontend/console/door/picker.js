@@ -1,7 +1,7 @@
 // The events of one day in the door's city, a page at a time.
 
 import {appointment, headingOf, timeAndPlace} from '../common/captions.js';
-import {dayInFull, firstDayFrom, lastingInto, timeOf} from '../common/dates.js';
+import {dayInFull, firstDayFrom, timeOf} from '../common/dates.js';
 import {holdsTicketCode} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
@@ -88,7 +88,7 @@ export class Picker {
     const query = {city, q, from: date};
     const {events, next} = await api.get('/v1/events', {...query, until: date, limit: pageSize, after}, signal);
     if (events.length > 0 || after) {
-      return {events: lastingInto(date, events), next};
+      return {events, next};
     }
 
     const coming = await api.get('/v1/events', {...query, limit: 1}, signal);
@@ -129,7 +129,7 @@ export class Picker {
           <b><bdi>${headingOf(this.session, event)}</bdi></b>
           <span class="soft">${this.#timeAndPlace(event)}</span>
         </p>
-        <p class="soft">${turnout(this.session, [event])}</p>
+        <p class="soft">${turnout([event])}</p>
         ${buttonFor(event)}
       </li>`);
 
@@ -154,13 +154,12 @@ export class Picker {
 
 /**
  * turnout counts the guests of some events: 12 of 300 inside, 2 checked out.
- * @param {import('../common/session.js').Session} session
  * @param {import('../common/types.js').Seats[]} events
  */
-export function turnout({hasPlaces}, events) {
+export function turnout(events) {
   const checkedIn = events.reduce((sum, event) => sum + (event.checkedIn ?? 0), 0);
   const booked = events.reduce((sum, event) => sum + event.booked, 0);
-  const inside = hasPlaces ? events.reduce((sum, event) => sum + (event.inside ?? 0), 0) : checkedIn;
+  const inside = events.reduce((sum, event) => sum + (event.inside ?? 0), 0);
   const out = checkedIn > inside && `, ${(checkedIn - inside).toLocaleString('en')} checked out`;
   return html`<b>${inside.toLocaleString('en')}</b> of ${booked.toLocaleString('en')} inside${out}`;
 }

@@ -124,11 +124,10 @@ export function requestOf({id, kind, events, request}, index) {
  * @param {import('../common/failure.js').Failure} rejection
  */
 export function nextEvent({events}, index, {code, problem}) {
-  if (code === 'wrong_event' && problem.eventID) { // from level 4 on
+  if (code === 'wrong_event') {
     return events.indexOf(`${problem.eventType}/${problem.eventID}`, index + 1);
   }
-  const mayBeElsewhere = code === 'wrong_event' || code === 'event_not_found';
-  return mayBeElsewhere && index + 1 < events.length ? index + 1 : -1;
+  return code === 'event_not_found' && index + 1 < events.length ? index + 1 : -1;
 }
 
 /**
@@ -180,8 +179,8 @@ function isOwnTime({request, time, before}, checkedIn, isRetry) {
     return true;
   }
 
-  // The server uses its own time if scannedAt is missing or in its future. If the door knew of a check-in before this
-  // scan, the ticket has been passed back.
+  // The server uses its own time if scannedAt is in its future, or is missing, as it can be in a stored scan. If the
+  // door knew of a check-in before this scan, the ticket has been passed back.
   const delay = Date.parse(checkedIn) - time;
   return isRetry && !before?.checkedIn && delay >= -clockError && delay <= (request.scannedAt ? 0 : longestDelivery);
 }

@@ -62,17 +62,17 @@ export class Scans {
   /**
    * @param {import('./journal.js').Journal} journal
    * @param {import('./network.js').Network} network
-   * @param {{lists: () => import('./rules.js').Knowledge['lists'], hasScanTimes: () => boolean}} door
+   * @param {() => import('./rules.js').Knowledge['lists']} lists
    */
-  constructor(journal, network, door) {
+  constructor(journal, network, lists) {
     this.journal = journal;
     this.network = network;
-    this.door = door;
+    this.lists = lists;
     this.uploads = new Uploads(journal, network, (scan) => this.#settled(scan));
   }
 
   get #knowledge() {
-    return {scans: this.journal.all, lists: this.door.lists()};
+    return {scans: this.journal.all, lists: this.lists()};
   }
 
   /**
@@ -160,7 +160,7 @@ export class Scans {
     const hasProof = request.ticket !== undefined || (request.code !== undefined && hash !== undefined);
 
     // A late check-out that names no check-in could cancel a later return through another door.
-    const canBeLate = kind === 'in' || (kind === 'out' && (Boolean(request.checkedIn) || !this.door.hasScanTimes()));
+    const canBeLate = kind === 'in' || (kind === 'out' && Boolean(request.checkedIn));
     const isAhead = (/** @type {Scan} */ later) => hasPassed(later) || (ruling !== undefined && later.kind === kind);
     return isUndecided && hasProof && canBeLate && !laterThan(this.journal.all, scan).some(isAhead);
   }
@@ -298,7 +298,7 @@ export class Scans {
     const {user, nextNumber: number} = this.journal;
     const time = this.network.clock.now();
     const times = kind === 'in' ? {scannedAt: new Date(time).toISOString()} : {checkedIn: before?.checkedIn};
-    const request = {...proof, ...(this.door.hasScanTimes() && times)};
+    const request = {...proof, ...times};
     return {id: newID(), number, user, kind, state: 'open', time, events, asked: 0, request, hash, before};
   }
 

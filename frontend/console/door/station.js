@@ -14,9 +14,6 @@ import {Network} from './network.js';
 import {profileOf, removeProfile, saveProfile, sessionOf, sweep} from './profiles.js';
 import {Scans} from './scans.js';
 
-/** offlineLevel is the feature level that has door lists and the times of scans. */
-const offlineLevel = 9;
-
 /** listPace keeps a list at most 10 s old, even if one update is lost. */
 const listPace = {interval: 4000, slowest: 6000};
 
@@ -71,9 +68,8 @@ export class Station {
     this.clock = new DoorClock(this.#profile?.clockOffset ?? session.api.clock.now() - Date.now(), signal);
     this.network = new Network(session, user, this.clock, signal);
     this.journal = new Journal(store, user, signal);
-    this.scans = new Scans(this.journal, this.network, {
-      lists: () => new Map([...this.lists].map(([key, {list}]) => [key, list])),
-      hasScanTimes: () => this.hasOfflineLevel,
+    this.scans = new Scans(this.journal, this.network, () => {
+      return new Map([...this.lists].map(([key, {list}]) => [key, list]));
     });
     this.loaded = this.journal.load();
 
@@ -90,14 +86,15 @@ export class Station {
     }
   }
 
-  /** setup is the session, or a stand-in while the session lacks the user, the feature level or the names. */
+  /** setup is the session, or a stand-in while the session lacks the user or the names. */
   get setup() {
     const isLoaded = this.network.canSend && this.session.registry.value !== undefined;
     return isLoaded ? this.session : this.#keptSession ?? this.session;
   }
 
-  get hasOfflineLevel() {
-    return (this.setup.registry.value?.level ?? 0) >= offlineLevel;
+  /** isSetUp reports whether setup has the cities. A profile needs them, and a list is kept only with a profile. */
+  get isSetUp() {
+    return this.setup.registry.value !== undefined;
   }
 
   /** hasList reports whether the door can decide about any tickets without the server. */
@@ -113,7 +110,7 @@ export class Station {
   /** @param {Listed[]} events whose tickets are valid at this door */
   setEvents(events) {
     this.events = events;
-    const running = this.hasOfflineLevel ? events.filter((event) => overAt(event) > this.clock.now()) : [];
+    const running = this.isSetUp ? events.filter((event) => overAt(event) > this.clock.now()) : [];
     const previous = this.lists;
     this.lists = new Map(running.map((event) => {
       const key = keyOf(event);

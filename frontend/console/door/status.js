@@ -112,8 +112,7 @@ export function readiness(station) {
 
   // A site that has chosen to do without offline doors needs no alarm every night.
   if (isTurnedOff(station)) {
-    const cause = station.hasOfflineLevel ? listProblems.disabled : 'Offline scanning needs feature level 9.';
-    return outlook(`Not ready for an outage. ${cause}`);
+    return outlook(`Not ready for an outage. ${listProblems.disabled}`);
   }
 
   const lacks = lacksOf(station);
@@ -125,8 +124,8 @@ export function readiness(station) {
 }
 
 /** @param {Station} station */
-function isTurnedOff({hasOfflineLevel, lists}) {
-  return !hasOfflineLevel || [...lists.values()].some(({problem}) => problem === 'disabled');
+function isTurnedOff({lists}) {
+  return [...lists.values()].some(({problem}) => problem === 'disabled');
 }
 
 /**

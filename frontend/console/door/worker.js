@@ -17,7 +17,7 @@ const patience = 2000;
 const shortPatience = 200;
 
 /** consoleScript matches the page of each version. A header would not do, because proxies add and replace those. */
-const consoleScript = /<script[^>]+console\/(bundle\/|console\.js)/;
+const consoleScript = /<script[^>]+console\/bundle\//;
 
 let isPageFromCache = false;
 

@@ -15,7 +15,7 @@ import {planOptions, plansOf} from './hallspanel.js';
 import {isOwn, patterns, shortEventID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
-import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
+import {blockedIf, choices, confirmation} from '../common/parts.js';
 import {count, defaultTypes, firstDate, keyOf, lastDate} from '../common/words.js';
 import {nameOf, ownEventID} from './eventnames.js';
 
@@ -149,9 +149,9 @@ export class AddPanel {
     return this.typed.plan === this.original?.plan ? this.original?.blocked : undefined;
   }
 
-  /** isReady reports whether the form has all its fields, and knows the seats of its seating plan. */
+  /** isReady reports whether the form knows the seats of its seating plan. */
   get #isReady() {
-    return this.view.session.boxOffice.value !== undefined && (!this.typed.plan || this.plans.value !== undefined);
+    return !this.typed.plan || this.plans.value !== undefined;
   }
 
   /** mayBeShort reports whether the form offers a short ID. As in an import, only the default types can have one. */
@@ -164,7 +164,7 @@ export class AddPanel {
    * is not the default, because such an event cannot be postponed.
    */
   get #ownName() {
-    if (this.name || !this.view.session.hasCatalogue || (this.wantsShortID && this.#mayBeShort)) {
+    if (this.name || (this.wantsShortID && this.#mayBeShort)) {
       return this.name;
     }
 
@@ -214,15 +214,12 @@ export class AddPanel {
   }
 
   /**
-   * put adds an event, or changes the one that the manager was asked about. From level 2 on, the cluster rejects the
-   * request if a colleague was faster, and the manager is asked again.
+   * put adds an event, or changes the one that the manager was asked about. The cluster rejects the request if a
+   * colleague was faster, and the manager is asked again.
    * @param {Draft} draft
    * @param {import('../common/types.js').Event} [existing]
    */
   #put(draft, existing) {
-    /** @type {Record<string, string>} */
-    const precondition = existing?.revision ? {'If-Match': `"${existing.revision}"`} : {'If-None-Match': '*'};
-    const isConditional = existing ? Boolean(existing.revision) : this.view.session.hasBoxOffice;
     const isTaken = () => this.#isFree(draft).then((isFree) => !isFree, (error) => !asFailure(error));
     const seats = count(draft.capacity, 'seat');
     this.clash = undefined;
@@ -230,7 +227,7 @@ export class AddPanel {
       what: `Saving ${nameOf(this.view.session, {...draft, ...draft.details})}, with ${seats}`,
       method: 'PUT',
       path: `/v1/events/${keyOf(draft)}`,
-      headers: isConditional ? precondition : undefined,
+      headers: existing ? {'If-Match': `"${existing.revision}"`} : {'If-None-Match': '*'},
       body: draft.details,
       memo: {key: keyOf(draft)},
       check: existing ? undefined : () => this.#isFree(draft),
@@ -251,11 +248,9 @@ export class AddPanel {
   }
 
   render() {
-    const {boxOffice, hasCatalogue} = this.view.session;
     const [places = 0, seats] = [this.#places, Number(this.typed.capacity)];
-    const isKnown = boxOffice.value !== undefined;
-    const endsFrom = hasCatalogue ? this.typed.date || this.date || firstDate : undefined;
-    const when = html`${this.#dateField(!boxOffice.value)}${boxOffice.value && timeFields(this.typed, {endsFrom})}`;
+    const endsFrom = this.typed.date || this.date || firstDate;
+    const when = html`${this.#dateField()}${timeFields(this.typed, {endsFrom})}`;
     return html`
       <form data-submit="create" data-input="type" data-key="add ${this.date} ${this.slot}">
         <div class="head">
@@ -264,18 +259,18 @@ export class AddPanel {
         </div>
         <div class="opts">
           ${this.original && this.#aboutCopy(this.original)}
-          ${boxOffice.value ? leadingFields(this.typed, when, true) : when}
+          ${leadingFields(this.typed, when, true)}
           ${this.#typeField()}
-          ${isKnown ? boxOffice.value && descriptionFields(this.typed) : loaded(boxOffice, 'the form', () => false)}
+          ${descriptionFields(this.typed)}
           <div data-key="seats">
             <label class="lab" for="seats">Seats</label>
             <input id="seats" type="number" name="capacity" min="1" max="1000000" value="${this.typed.capacity}"
               placeholder="${places || usualSeats}">
           </div>
           ${seats > 0 && seats < places && unsold(places, seats)}
-          ${hasCatalogue && this.#ticketingFold()}
-          ${boxOffice.value && salesFold(this.typed, this.folds)}
-          ${hasCatalogue && this.#idFold()}
+          ${this.#ticketingFold()}
+          ${salesFold(this.typed, this.folds)}
+          ${this.#idFold()}
         </div>
         <p class="submit">
           <button class="main" ${blockedIf(this.view.action.busy || !this.#isReady)}>Add event</button>
@@ -285,12 +280,12 @@ export class AddPanel {
   }
 
   #ticketingFold() {
-    const {halls, hasTicketTypes} = this.view.session;
+    const {halls} = this.view.session;
     const {typed} = this;
     return this.folds.render({key: 'ticketing', title: 'Seating and tickets', isUsed: usesTicketing(typed)}, [
       this.#hallField(),
       termFields(typed, this.categories.render({}, halls.planned(typed.plan))),
-      hasTicketTypes && ticketTypeFields(typed),
+      ticketTypeFields(typed),
     ]);
   }
 
@@ -313,31 +308,25 @@ export class AddPanel {
       </p>`;
   }
 
-  /** @param {boolean} takesFocus */
-  #dateField(takesFocus) {
+  #dateField() {
     return html`
       <div data-key="date">
         <label class="lab" for="date">Date</label>
         <p class="row">
           <input id="date" type="date" name="date" value="${this.typed.date ?? this.date}" min="${firstDate}"
-            max="${lastDate}" required ${takesFocus && html`autofocus`}>
-          ${!this.view.session.hasCatalogue && this.#slotField()}
+            max="${lastDate}" required>
           <span class="small if-invalid">Choose a date between 2000 and 2099.</span>
         </p>
       </div>`;
   }
 
-  #slotField() {
-    return html`
-      <span class="pick" role="radiogroup" aria-label="Time of day">${choices('slot', lanes, this.typedSlot)}</span>`;
-  }
-
   #shortField() {
+    const slots = choices('slot', lanes, this.typedSlot);
     return html`
       <div data-key="short">
         <label><input type="checkbox" name="short" ${this.wantsShortID && html`checked`}>Use a short ID</label>
         ${this.wantsShortID && html`
-          <p class="row">${this.#slotField()}</p>
+          <p class="row"><span class="pick" role="radiogroup" aria-label="Time of day">${slots}</span></p>
           <p class="small soft">A short ID contains the date, so the event cannot be moved to another day.</p>`}
       </div>`;
   }
@@ -348,7 +337,7 @@ export class AddPanel {
     const options = plan && !this.plans.value ?
       html`<option value="${plan}">${plan}</option>` :
       planOptions(this.plans.value ?? [], plan);
-    return this.view.session.hasPlaces && html`
+    return html`
       <div class="fields" data-key="hall">
         <div>
           <label class="lab" for="plan">Seating plan</label>
@@ -402,7 +391,7 @@ export class AddPanel {
     const {session} = this.view;
     const noun = nounOf(session, draft);
     const which = isOwn(draft.eventID) ? `with the ID ${draft.eventID}` : `on ${whenInFull(draft)}`;
-    const beside = session.hasCatalogue && ' To add a separate event, enter a new custom ID.';
+    const beside = ' To add a separate event, enter a new custom ID.';
     return confirmation({
       title: `There is already ${/^[aeiou]/i.test(noun) ? 'an' : 'a'} ${noun} ${which}.`,
       text: [facts, beside, changes && [' This would change:', this.#hallSeats({draft, existing}), changes]],

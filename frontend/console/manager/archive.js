@@ -36,9 +36,9 @@ export class Archive {
     this.panel = panel;
   }
 
-  /** @returns {boolean} whether the event lies in the past, and the cluster can archive */
+  /** @returns {boolean} whether the event lies in the past */
   get isOffered() {
-    return this.panel.view.session.hasSeasons && (isPast(this.panel.shown) || this.#isOver);
+    return isPast(this.panel.shown) || this.#isOver;
   }
 
   get #isOver() {
@@ -46,7 +46,7 @@ export class Archive {
   }
 
   get #overAt() {
-    return overAt(this.panel.shown, this.panel.view.session.hasOneEnd);
+    return overAt(this.panel.shown);
   }
 
   async #save() {

@@ -26,7 +26,7 @@ import {keyOf, list} from '../common/words.js';
  */
 export function ordersIn({bookings, holds = []}) {
   const booked = bookings.flatMap((booking) => {
-    const parties = merged(booking.tickets ?? [], ({orderID = '', category = ''}) => `${orderID} ${category}`);
+    const parties = merged(booking.tickets, ({orderID = '', category = ''}) => `${orderID} ${category}`);
     return parties.map(({orderID, category, seats}) => ({...booking, orderID, category, seats}));
   });
 
@@ -57,7 +57,7 @@ export class Cancellations {
     const {bookings, holds = [], waits = []} = schedule;
     return [
       ...bookings.map((booking) => this.booking(booking)),
-      ...bookings.flatMap((booking) => booking.tickets?.map((ticket) => this.ticket(booking, ticket)) ?? []),
+      ...bookings.flatMap((booking) => booking.tickets.map((ticket) => this.ticket(booking, ticket))),
       ...ordersIn(schedule).map((order) => this.order(order)),
       ...holds.filter(({orderID}) => !orderID).map((hold) => this.hold(hold)),
       ...waits.map((wait) => this.wait(wait)),
@@ -69,7 +69,7 @@ export class Cancellations {
    * @returns {Cancellation}
    */
   booking(booking) {
-    const {eventType, eventID, seats = 1, tickets = []} = booking;
+    const {eventType, eventID, seats = 1, tickets} = booking;
     return {
       path: `${this.root}/bookings/${eventID}?eventType=${eventType}`,
       verb: 'Cancel',

@@ -10,7 +10,7 @@ import {found} from './found.js';
 import {GuestPanel} from './guestpanel.js';
 import {HallsPanel} from './hallspanel.js';
 import {catchFocus, focusOn} from '../common/input.js';
-import {Load} from '../common/load.js';
+import {Load, always} from '../common/load.js';
 import {UnsentPanel} from './mailpanels.js';
 import {changed, html} from '../common/markup.js';
 import {nearestMonths} from './nearest.js';
@@ -54,8 +54,6 @@ export class CityView {
   panel = undefined;
   /** @type {Panel | undefined} a panel that was closed with something unsaved */
   setAside = undefined;
-  /** @type {EventPanel | undefined} the one that was open last. A search for a guest looks there. */
-  lastEvent = undefined;
   showsSales = false;
   #folds = new Folds();
   #panelClosed = new AbortController();
@@ -73,10 +71,8 @@ export class CityView {
   nearest = new Load(
     () => this.#isEmptyMonth() ? this.month : undefined,
     (month, signal) => nearestMonths(this.session, month, signal));
-  /** @type {Load<true, {state: string}>} */
-  mail = new Load(
-    () => this.session.addressBook.isAvailable || undefined,
-    (_, signal) => this.session.api.get('/v1/mail', {}, signal));
+  /** @type {Load<boolean, {state: string}>} */
+  mail = new Load(always, (_, signal) => this.session.api.get('/v1/mail', {}, signal));
 
   /** @param {import('../common/session.js').Session} session */
   constructor(session) {
@@ -92,9 +88,9 @@ export class CityView {
     return isOn(this.mail.value?.state);
   }
 
-  /** @returns {boolean} like hasMail, but also true until a cluster that could email guests has said whether it does */
+  /** @returns {boolean} like hasMail, but also true until the cluster has said whether it emails guests */
   get mayHaveMail() {
-    return this.mail.value ? this.hasMail : this.session.addressBook.isAvailable;
+    return !this.mail.value || this.hasMail;
   }
 
   get title() {
@@ -270,7 +266,6 @@ export class CityView {
     this.#panelClosed.abort();
     this.#panelClosed = new AbortController();
     this.panel = panel;
-    this.lastEvent = panel instanceof EventPanel ? panel : this.lastEvent;
     this.action.moveOn();
     this.#watchPanel();
     changed();
@@ -316,7 +311,7 @@ export class CityView {
       <div class="title">
         <h1>${this.title}, <span>${this.day ? dayInFull(this.day) : monthName(this.month)}</span></h1>
         <div class="do">
-          ${this.session.hasCatalogue && this.#setup()}
+          ${this.#setup()}
           ${this.hasMail && html`<button data-key="unsent" class="quiet" data-do="unsent">Unsent email</button>`}
           <button data-key="guests" data-do="guests">Find a guest</button>
           <button data-key="add" class="main" data-do="add" value="${date} 0">Add an event</button>
@@ -341,12 +336,11 @@ export class CityView {
 
   /** setup is folded away until there is a custom event type, or an event with a seating plan is shown. */
   #setup() {
-    const {types, hasPlaces} = this.session;
-    const hasCustomTypes = types.some(([name]) => !Object.hasOwn(defaultTypes, name));
+    const hasCustomTypes = this.session.types.some(([name]) => !Object.hasOwn(defaultTypes, name));
     const isUsed = hasCustomTypes || Boolean(this.programme.value?.events.some(({plan}) => plan));
     return this.#folds.render({key: 'setup', title: 'Setup', isUsed, handler: 'foldSetup'}, html`
       <button data-key="types" class="quiet" data-do="types">Event types</button>
-      ${hasPlaces && html`<button data-key="halls" class="quiet" data-do="halls">Seating plans</button>`}`);
+      <button data-key="halls" class="quiet" data-do="halls">Seating plans</button>`);
   }
 
   /** @param {import('./programme.js').Programme} programme */
@@ -377,9 +371,8 @@ export class CityView {
             >Day</button>
         </p>
         <p class="spans"><button data-do="sales" aria-pressed="${String(this.showsSales)}">Sales</button></p>
-        ${this.session.hasBoxOffice && html`
-          <input id="eventSearch" type="search" data-input="search" value="${this.search}" maxlength="200"
-            placeholder="Search by title or venue" aria-label="Search by title or venue" autocomplete="off">`}
+        <input id="eventSearch" type="search" data-input="search" value="${this.search}" maxlength="200"
+          placeholder="Search by title or venue" aria-label="Search by title or venue" autocomplete="off">
       </div>`;
   }
 

@@ -1,4 +1,4 @@
-// The part of a guest's panel in which a manager sees, edits and erases the name and address. It needs level 10.
+// The part of a guest's panel in which a manager sees, edits and erases the name and address.
 
 import {Commitments} from '../common/commitments.js';
 import {Failure, asFailure} from '../common/failure.js';

@@ -1,4 +1,4 @@
-// The panel in which a manager sells seats of an event, and hands their tickets over. It needs level 3.
+// The panel in which a manager sells seats of an event, and hands their tickets over.
 
 import {appointment, headingOf} from '../common/captions.js';
 import {CustomerField, newWalkIn} from './customerfield.js';
@@ -82,7 +82,7 @@ export class CounterPanel {
     this.picks = new Picks(this.view.session, {
       action: this.view.action,
       event: () => this.#event,
-      most: () => this.view.session.hasDesk ? mostSeats : this.#event.seatsPerCustomer ?? 1,
+      most: () => mostSeats,
     });
     this.reseating = new Reseating(former, this.picks.occupancy);
     this.picks.usher = this.reseating;
@@ -143,12 +143,7 @@ export class CounterPanel {
       return 'The last request has not been confirmed.';
     }
 
-    const {seatsPerCustomer = 1} = this.#event;
     const seats = seatsIn(this.#parties());
-    if (seats > seatsPerCustomer && !this.view.session.hasDesk) {
-      const advice = 'Split the sale, or go back and raise the limit under “Categories”.';
-      return `This event is limited to ${count(seatsPerCustomer, 'seat')} per customer. ${advice}`;
-    }
     if (seats > mostSeats) {
       return `One sale can have at most ${mostSeats} seats. Split the sale.`;
     }
@@ -191,7 +186,7 @@ export class CounterPanel {
       check: named.check,
       refused: (failure) => {
         // A panel that was left cannot ask, so the view shows the rejection.
-        const asks = failure.code === 'too_many_seats' && view.session.hasDesk && !overLimit && view.panel === this;
+        const asks = failure.code === 'too_many_seats' && !overLimit && view.panel === this;
         this.#asked = asks ? {customer, typed, seats} : undefined;
         this.#rejection = failure.code;
         this.#walkIn = walkIn; // the sale had no effect, and what the clerk allows is for this customer

@@ -1,6 +1,6 @@
 // The fields in which a manager says who gets some tickets: a known customer, or a new one.
 
-import {accept, customerIn, isTicketCode, isTypedID, misfitOf} from '../common/customer.js';
+import {accept, customerIn, isTicketCode, isTypedID} from '../common/customer.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {customerPath, holdsTicketCode, randomName} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
@@ -30,7 +30,7 @@ export function newWalkIn(city) {
   return `${city}C:walk-in-${randomName()}`;
 }
 
-/** CustomerField gives a new customer a random ID and a contact. Below level 10, the name becomes the ID instead. */
+/** CustomerField gives a new customer a random ID and a contact. */
 export class CustomerField {
   /** sought is the value of typed for which matches are offered. */
   #sought = '';
@@ -87,7 +87,7 @@ export class CustomerField {
   get #namesPerson() {
     const {name, email} = this.#person;
     const isCode = isTicketCode(name) && holdsTicketCode(name); // Maria Elena Perez Gomez Garcia has only the shape
-    return this.session.addressBook.isAvailable && Boolean(name || email) && !isTypedID(name) && !isCode;
+    return Boolean(name || email) && !isTypedID(name) && !isCode;
   }
 
   get #selection() {
@@ -199,19 +199,17 @@ export class CustomerField {
    * @param {unknown} [attributes] of the field for the name
    */
   render(label, attributes) {
-    const {id, session: {addressBook}} = this;
-    const name = inputWith(id)?.value ?? '';
-    const isKnown = isTypedID(name) || Boolean(this.#selection);
+    const {id} = this;
+    const isKnown = isTypedID(inputWith(id)?.value ?? '') || Boolean(this.#selection);
     return html`
       <div class="customer" data-key="${id}">
         <label class="lab" for="${id}">${label}</label>
         <input id="${id}" data-input="customerTyped" dir="auto" autocapitalize="off" spellcheck="false"
           autocomplete="off" ${attributes}>
-        ${addressBook.isAvailable ? html`
-          <label class="lab" for="${id}Email">Email address of a new guest (optional)</label>
-          <input id="${id}Email" data-input="customerTyped" inputmode="email" autocapitalize="off" spellcheck="false"
-            autocomplete="off" ${isKnown && html`disabled`}>
-          ${this.#offers()}` : html`<p class="small misfit" role="status">${misfitOf(name)}</p>`}
+        <label class="lab" for="${id}Email">Email address of a new guest (optional)</label>
+        <input id="${id}Email" data-input="customerTyped" inputmode="email" autocapitalize="off" spellcheck="false"
+          autocomplete="off" ${isKnown && html`disabled`}>
+        ${this.#offers()}
       </div>`;
   }
 

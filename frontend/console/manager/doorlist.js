@@ -101,10 +101,9 @@ function partiesOf(seats) {
   const parties = new Map();
   let last = '';
 
-  for (const {customerID, orderID, category, ticket, place, ticketType} of seats) {
+  for (const {customerID, orderID, category, place, ticketType} of seats) {
     const key = orderID ? `${customerID} ${orderID} ${category ?? ''}` : customerID;
-    const goesOn = orderID || (ticket && key === last);
-    if (!goesOn) {
+    if (!orderID && key !== last) {
       parties.delete(key);
     }
 

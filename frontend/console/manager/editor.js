@@ -29,7 +29,7 @@ const theForm = () => /** @type {HTMLFormElement | null} */ (document.querySelec
 
 /**
  * Editor follows the event until the manager begins to edit. From then on it keeps that state as its base, and saves
- * only over the base's revision. At level 1 there are no revisions and no details.
+ * only over the base's revision.
  */
 export class Editor {
   /** @type {Event | undefined} */
@@ -93,7 +93,7 @@ export class Editor {
   #read(form) {
     const base = this.base ?? this.panel.event;
     if (base) {
-      this.base = base.revision ? base : undefined;
+      this.base = base;
 
       const typed = editsIn(form, base);
       const isNew = (/** @type {string} */ name) => typed[name] !== this.edits[name];
@@ -291,7 +291,6 @@ export class Editor {
    * @param {import('./fields.js').Texts} texts
    */
   #stepFields(event, texts) {
-    const hasDate = isOwn(event.eventID);
     const firstDay = texts.date || dateOf(event);
     switch (this.step) {
       case 'postpone':
@@ -303,10 +302,8 @@ export class Editor {
         ];
       case 'ticketTypes':
         return ticketTypeFields(texts);
-      default: {
-        const endsFrom = hasDate || this.view.session.hasCatalogue ? firstDay : '';
-        return detailFields(texts, {hasDate, endsFrom}, this.panel.folds);
-      }
+      default:
+        return detailFields(texts, {hasDate: isOwn(event.eventID), endsFrom: firstDay}, this.panel.folds);
     }
   }
 

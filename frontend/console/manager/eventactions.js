@@ -7,17 +7,16 @@ import {html} from '../common/markup.js';
 /** @typedef {import('./eventpanel.js').EventPanel} EventPanel */
 
 /**
- * mainActions are what a manager can do with any event at the cluster's level. Level 1, without revisions, has none.
+ * mainActions are what a manager can do with any event.
  * @param {EventPanel} panel
  * @param {Event} event
  */
 export function mainActions({view, guestFile}, event) {
-  const {hasCatalogue} = view.session;
   const sellsSeats = usesTicketing(textsOf(event)); // a plain free event rarely needs the counter
   const counter = html`
     <button data-key="counter" class="${!sellsSeats && 'quiet'}" data-do="counter">Sell at the counter</button>`;
 
-  return Boolean(event.revision) && html`
+  return html`
     <div data-key="actions">
       <p class="row offers" data-key="main">
         ${event.booked > 0 && html`
@@ -25,15 +24,14 @@ export function mainActions({view, guestFile}, event) {
           ${guestFile.button()}`}
         <button data-key="edit" data-do="edit">Edit details</button>
         ${view.hasMail && html`<button data-key="message" data-do="message">Email the guests</button>`}
-        ${hasCatalogue && sellsSeats && counter}
+        ${sellsSeats && counter}
       </p>
       ${guestFile.outcome()}
-      ${hasCatalogue && html`
-        <p class="row minor" data-key="minor">
-          <button data-key="postpone" class="quiet" data-do="postpone">Postpone</button>
-          <button data-key="copy" class="quiet" data-do="copy">Copy</button>
-          ${!sellsSeats && counter}
-        </p>`}
+      <p class="row minor" data-key="minor">
+        <button data-key="postpone" class="quiet" data-do="postpone">Postpone</button>
+        <button data-key="copy" class="quiet" data-do="copy">Copy</button>
+        ${!sellsSeats && counter}
+      </p>
     </div>`;
 }
 
@@ -42,16 +40,14 @@ export function mainActions({view, guestFile}, event) {
  * @param {EventPanel} panel
  * @param {Event} event
  */
-export function ticketingActions({view, folds}, event) {
-  const {hasCatalogue, hasPlaces, hasReseating, hasTicketTypes} = view.session;
+export function ticketingActions({folds}, event) {
   const part = {key: 'ticketing actions', title: 'Seating and tickets', isUsed: usesTicketing(textsOf(event))};
-  return hasCatalogue && folds.render(part, html`
+  return folds.render(part, html`
     <p class="row offers">
-      ${hasPlaces && html`<button data-key="places" data-do="places">Seat map</button>`}
+      <button data-key="places" data-do="places">Seat map</button>
       <button data-key="terms" data-do="terms">Categories</button>
-      ${hasTicketTypes && html`
-        <button data-key="ticket types" data-do="ticketTypes">Ticket types</button>
-        <button data-key="totals" data-do="totals">Ticket totals</button>`}
-      ${hasReseating && event.plan && html`<button data-key="reprints" data-do="reprints">Seat changes</button>`}
+      <button data-key="ticket types" data-do="ticketTypes">Ticket types</button>
+      <button data-key="totals" data-do="totals">Ticket totals</button>
+      ${event.plan && html`<button data-key="reprints" data-do="reprints">Seat changes</button>`}
     </p>`);
 }

@@ -214,22 +214,21 @@ export class EventPanel {
       ${terms.some(Boolean) && html`<p class="small soft" data-key="terms">${terms}</p>`}
       ${ticketTypes.length > 0 && html`
         <p class="small soft" data-key="types">Ticket types: ${ticketTypes.map(typeName).join(', ')}</p>`}
-      ${unplacedNote(session, event, hall)}${unsoldNote(event, hall)}`;
+      ${unplacedNote(event, hall)}${unsoldNote(event, hall)}`;
   }
 
   /** @param {Details} details */
   #people(details) {
     const {event, bookings, cursors} = details;
     const fateOf = this.removal.fatesByCustomer();
-    const hasTickets = this.view.session.hasCatalogue;
     const first = cursors.length * pageSize + 1;
     const pages = Math.max(Math.ceil(event.booked / pageSize), cursors.length + 1);
     const rows = bookings.map((guest, index) => {
       const {customerID, ticket, place, checkedIn} = guest;
       const seat = [placeWords([place]), this.partyOf({...guest, seats: 1})];
-      const facts = [hasTickets && `ticket ${ticket}`, ...seat, checkedIn && 'checked in'];
+      const facts = [`ticket ${ticket}`, ...seat, checkedIn && 'checked in'];
       return html`
-        <li data-key="${ticket ?? customerID}">
+        <li data-key="${ticket}">
           <span class="soft">${first + index}</span>
           ${guestLine(this.view.session, customerID, facts)}${fateOf?.(customerID)}
         </li>`;
@@ -245,7 +244,7 @@ export class EventPanel {
         ${event.booked === 0 ? html`<p class="soft" data-key="nobody">No bookings yet.</p>` : html`
           <ol class="people" data-key="from ${first}" aria-label="Who has booked">${rows}</ol>`}
         ${pageButtons(details, {handler: 'page', between: `Page ${cursors.length + 1} of ${pages}`})}
-        ${Boolean(event.revision) && event.booked > 0 && this.doorList.render()}
+        ${event.booked > 0 && this.doorList.render()}
       </section>`;
   }
 }

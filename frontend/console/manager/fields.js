@@ -207,7 +207,7 @@ function field(texts, name, attributes = '', isHalf = false) {
 /**
  * @typedef {object} Dates
  * @property {boolean} [hasDate] the date can be changed here
- * @property {string} [endsFrom] the earliest last day; without it, there is no such field
+ * @property {string} endsFrom the earliest last day
  */
 
 /**
@@ -215,7 +215,7 @@ function field(texts, name, attributes = '', isHalf = false) {
  * @param {Dates} dates
  */
 export function timeFields(texts, {hasDate, endsFrom}) {
-  const lastDay = endsFrom && field(texts, 'endDate', html`min="${endsFrom}" max="${lastDate}"`, hasDate);
+  const lastDay = field(texts, 'endDate', html`min="${endsFrom}" max="${lastDate}"`, hasDate);
   return html`
     ${hasDate && field(texts, 'date', html`min="${firstDate}" max="${lastDate}" required`, true)}
     ${hasDate && lastDay}
@@ -336,10 +336,7 @@ export function appointmentFields(texts, form) {
     </div>`;
 }
 
-/**
- * ticketTypeFields need level 7.
- * @param {Texts} texts
- */
+/** @param {Texts} texts */
 export function ticketTypeFields(texts) {
   const listLike = texts.ticketTypes?.split('\n').find((line) => /[,;]/.test(line));
   return html`
@@ -360,7 +357,7 @@ export function ticketTypeFields(texts) {
 }
 
 /**
- * termFields say how the seats are sold. They need level 3.
+ * termFields say how the seats are sold.
  * @param {Texts} texts
  * @param {unknown} categories their rows
  */

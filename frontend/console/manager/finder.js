@@ -33,7 +33,7 @@ export class Finder {
   /** @type {Load<Question, Seat[]>} */
   seats = new Load(() => this.#asked, ({kind, text}, signal) => {
     if (kind === 'customer') {
-      return this.findName(text, signal);
+      return this.#findName(text, signal);
     }
     const isOfOrder = (/** @type {Seat} */ {orderID}) => orderID === text;
     return kind === 'ticket' ? this.#findTicket(Number(text), signal) : this.findAll(isOfOrder, signal);
@@ -99,7 +99,7 @@ export class Finder {
    * @param {string} text
    * @param {AbortSignal} signal
    */
-  async findName(text, signal) {
+  async #findName(text, signal) {
     const {addressBook} = this.panel.view.session;
     const isInID = resembles(text);
     const {ids, more} = await addressBook.search(text, signal);
@@ -124,11 +124,10 @@ export class Finder {
    * @param {AbortSignal} signal
    */
   async findAll(passes, signal, enough = mostFound + 1) {
-    const {hasCatalogue} = this.panel.view.session;
     /** @type {{list: string, state?: string}[]} */
     const lists = [
-      {list: 'bookings', state: hasCatalogue ? 'booked' : undefined},
-      ...hasCatalogue ? [{list: 'bookings', state: 'held'}] : [],
+      {list: 'bookings', state: 'booked'},
+      {list: 'bookings', state: 'held'},
       ...this.panel.shown.waiting ? [{list: 'waits'}] : [],
     ];
 
@@ -155,18 +154,17 @@ export class Finder {
   }
 
   render() {
-    const {hasCatalogue, homeCity} = this.panel.view.session;
     const options = Object.entries(kinds).map(([kind, words]) => html`
       <option value="${kind}" ${kind === this.kind && html`selected`}>${words}</option>`);
     const [pattern, example, name] = {
-      customer: ['.*', hasCatalogue ? 'Lee' : `${homeCity}C0001`, 'Customer name or ID'],
+      customer: ['.*', 'Lee', 'Customer name or ID'],
       ticket: ['\\s*[1-9][0-9]{0,14}\\s*', '812', 'Ticket number'],
       order: ['\\s*[A-Za-z0-9._:\\|\\-]{1,64}\\s*', 'cart-7', 'Order ID'],
     }[this.kind] ?? [];
 
     return html`
       <form class="finder" data-key="finder" data-submit="find">
-        ${hasCatalogue && html`<select id="findBy" data-change="findBy" aria-label="Search by">${options}</select>`}
+        <select id="findBy" data-change="findBy" aria-label="Search by">${options}</select>
         <input data-key="sought" id="sought" name="sought" pattern="${pattern}" placeholder="${example}" required
           aria-label="${name}" title="${name}, such as ${example}" autocapitalize="off" spellcheck="false"
           autocomplete="off">
@@ -209,7 +207,7 @@ function folded(text) {
  * @param {Seat[]} seats
  * @param {string} [kind] of the search
  */
-export function seatList(panel, seats, kind) {
+function seatList(panel, seats, kind) {
   const parties = merged(seats.slice(0, mostFound), ({customerID, category}) => `${customerID} ${category}`);
   const rows = parties.map((party) => {
     const state = [party.expires && 'held', party.position && 'waiting'];

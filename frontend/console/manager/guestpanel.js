@@ -5,10 +5,9 @@ import {Cancellations, ordersIn} from './cancellations.js';
 import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
 import {ContactCard} from './contactcard.js';
 import {longestQuery, soughtIn} from '../common/customer.js';
-import {seatList} from './finder.js';
 import {placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
-import {customerPath, nameIn} from '../common/ids.js';
+import {customerPath} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
@@ -38,21 +37,14 @@ export class GuestPanel {
 
   /** @type {Load<string, Schedule>} */
   schedule = new Load(() => this.customer || undefined, async (customer, signal) => {
-    const {api, hasTicketTypes} = this.view.session;
+    const {api} = this.view.session;
     /** @type {import('../common/types.js').Schedule} */
     const schedule = await api.get(`${customerPath(customer)}/bookings`, {}, signal);
 
-    const ordered = schedule.bookings.filter(({tickets}) => tickets?.some(({orderID}) => orderID));
+    const ordered = schedule.bookings.filter(({tickets}) => tickets.some(({orderID}) => orderID));
     const known = this.former ? [this.former.shown] : [];
-    return {...schedule, terms: hasTicketTypes ? await this.terms.of(ordered, known, signal) : {}};
+    return {...schedule, terms: await this.terms.of(ordered, known, signal)};
   });
-
-  /** @type {Load<string, import('./finder.js').Seat[]>} similar names at the last opened event, if nothing is found */
-  similar = new Load(() => {
-    const {bookings, holds, waits} = this.schedule.value ?? {};
-    const isVain = bookings && [bookings, holds, waits].every((list) => !list?.length);
-    return isVain && !this.former && !this.view.session.hasDesk ? nameIn(this.customer) : undefined;
-  }, async (name, signal) => await this.view.lastEvent?.finder.findName(name, signal) ?? []);
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -60,12 +52,8 @@ export class GuestPanel {
     ...this.retype.handlers,
     findGuest: (form) => this.#find(form.elements.customer),
     guest: (button) => {
-      if (this.search.isAsked) {
-        this.#turnTo(button.value);
-        focusOn('[data-do=results]');
-      } else {
-        this.view.lastEvent?.showGuest(button.value);
-      }
+      this.#turnTo(button.value);
+      focusOn('[data-do=results]');
     },
     results: () => {
       this.#turnTo('');
@@ -115,7 +103,6 @@ export class GuestPanel {
   watch(signal) {
     this.schedule.watch(paces.staff, signal);
     this.retype.order.watch(paces.staff, signal);
-    this.similar.watch(paces.search, signal);
     this.passes.pictures.once(signal);
     signal.addEventListener('abort', () => this.search.ask(undefined));
   }
@@ -202,9 +189,8 @@ export class GuestPanel {
   }
 
   render() {
-    const {customer, former, view: {session}} = this;
-    const id = `${session.homeCity}C0001`;
-    const [example, name] = session.hasDesk ? ['Lee', 'Name, ticket, order or customer ID'] : [id, 'Customer ID'];
+    const {customer, former} = this;
+    const name = 'Name, ticket, order or customer ID';
     return html`
       <div class="panel" data-key="guest">
         <div class="head">
@@ -213,8 +199,8 @@ export class GuestPanel {
         </div>
         ${!former && html`
           <form class="finder" data-key="finder" data-submit="findGuest">
-            <input id="guest" name="customer" data-default placeholder="${example}" maxlength="${longestQuery}"
-              aria-label="${name}" title="${name}, such as ${example}" required
+            <input id="guest" name="customer" data-default placeholder="Lee" maxlength="${longestQuery}"
+              aria-label="${name}" title="${name}, such as Lee" required
               autocapitalize="off" spellcheck="false" autocomplete="off" autofocus>
             <button>Find</button>
           </form>`}
@@ -230,15 +216,12 @@ export class GuestPanel {
 
   /** start is what the panel shows until a customer is chosen. */
   #start() {
-    const {hasCatalogue, hasDesk, homeCity} = this.view.session;
     if (this.search.isAsked) {
       return this.search.render();
     }
     return html`
       <p class="small soft" data-key="advice">
-        ${hasDesk ? 'Enter part of a name, a ticket number or code, an order ID, or a whole customer ID.' : html`
-          Enter the customer ID, or just the part after ${homeCity}C.
-          ${hasCatalogue && 'To search by ticket number, order ID or part of a name, select the event first.'}`}
+        Enter part of a name, a ticket number or code, an order ID, or a whole customer ID.
       </p>`;
   }
 
@@ -259,13 +242,6 @@ export class GuestPanel {
 
     const sections = Object.entries(lists).filter(([, rows]) => rows.length > 0).map(([name, rows]) => html`
       <section data-key="${name}"><h3>${name}</h3><ul class="owned">${rows}</ul></section>`);
-    if (this.similar.value?.length && this.view.lastEvent) {
-      const event = labelOf(this.view.session, this.view.lastEvent.shown);
-      return html`
-        <div class="note" data-key="found" role="status">
-          <p>Guests at ${event}:</p>${seatList(this.view.lastEvent, this.similar.value)}
-        </div>`;
-    }
     return sections.length > 0 ? sections : html`
       <p class="soft loading" data-key="nothing" role="status"
         >${whoIs(this.customer)} has no seats. ${this.#spelling}</p>`;
@@ -273,20 +249,14 @@ export class GuestPanel {
 
   /** spelling is advice for a search that finds nothing. A number is a short ID here, but a custom ID in an import. */
   get #spelling() {
-    if (this.former || !this.view.session.hasCatalogue) {
-      return '';
-    }
-    const number = /^(\w{4})(\d{4})$/.exec(this.customer);
-    if (number) {
-      return `For an imported guest, try ${number[1]}:${Number(number[2])}.`;
-    }
-    return this.view.session.hasDesk ? '' : 'To search by part of a name, select the event first.';
+    const number = !this.former && /^(\w{4})(\d{4})$/.exec(this.customer);
+    return number ? `For an imported guest, try ${number[1]}:${Number(number[2])}.` : '';
   }
 
   /** @param {import('../common/types.js').Booking} booking */
   #booking(booking) {
     const key = keyOf(booking);
-    const {tickets = []} = booking;
+    const {tickets} = booking;
     const all = this.#cancellations.booking(booking);
     const isShown = key === this.handedOut;
     const types = this.schedule.value?.terms[key]?.ticketTypes ?? [];
@@ -308,12 +278,11 @@ export class GuestPanel {
       <li data-key="${key}">
         ${this.#caption(booking)}
         ${this.view.session.halls.isSplit(booking) && html`<p data-key="split">These seats are not together.</p>`}
-        ${tickets.length > 0 && html`<ul class="lines small" data-key="lines">${lines}</ul>`}
+        <ul class="lines small" data-key="lines">${lines}</ul>
         <p class="do" data-key="do">
           ${this.#button(all)}
-          ${tickets.length > 0 && html`
-            <button class="quiet" data-do="handOut" value="${key}" aria-expanded="${String(isShown)}"
-              >${isShown ? 'Hide' : 'Show'} the ${tickets.length === 1 ? 'ticket' : 'tickets'}</button>`}
+          <button class="quiet" data-do="handOut" value="${key}" aria-expanded="${String(isShown)}"
+            >${isShown ? 'Hide' : 'Show'} the ${tickets.length === 1 ? 'ticket' : 'tickets'}</button>
           ${this.#resendButton(booking)}
         </p>
         ${this.#question(all)}

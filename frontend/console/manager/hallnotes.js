@@ -19,20 +19,16 @@ export function isLimit({capacity, categories = {}}, places) {
 
 /**
  * unplacedNote names the categories that the seating plan has no seats for.
- * @param {import('../common/session.js').Session} session
  * @param {Seats} event
  * @param {Hall | undefined} hall
  */
-export function unplacedNote(session, {categories = {}}, hall) {
+export function unplacedNote({categories = {}}, hall) {
   const names = Object.keys(categories).filter((name) => hall && !hall.categories.has(name));
   return names.length > 0 && note({
     key: 'unplaced',
     title: `This seating plan has no seats for ${list(names)}.`,
-    text: [
-      'Those tickets will have no seat number, like standing tickets.',
-      session.hasTicketTypes && ' To sell numbered seats to children, for example, ' +
-        'use a ticket type instead of a category.',
-    ],
+    text: 'Those tickets will have no seat number, like standing tickets. ' +
+      'To sell numbered seats to children, for example, use a ticket type instead of a category.',
   });
 }
 

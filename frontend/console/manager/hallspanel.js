@@ -1,9 +1,9 @@
-// The panel in which a manager sees the plans of the city's halls, and removes them. It needs level 4.
+// The panel in which a manager sees the plans of the city's halls, and removes them.
 
 import {hallOf} from '../common/hall.js';
 import {HallMap} from '../common/hallmap.js';
 import {catchFocus, focusOn} from '../common/input.js';
-import {Load} from '../common/load.js';
+import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {readPlan} from '../common/occupancy.js';
 import {confirmation, loaded} from '../common/parts.js';
@@ -16,11 +16,11 @@ import {paces} from '../common/polling.js';
 /**
  * plansOf loads the plans of the manager's city.
  * @param {import('../common/session.js').Session} session
- * @returns {Load<true, Listed[]>}
+ * @returns {Load<boolean, Listed[]>}
  */
 export function plansOf(session) {
   const {api, homeCity} = session;
-  return new Load(() => session.hasPlaces || undefined, async (_, signal) => {
+  return new Load(always, async (_, signal) => {
     /** @type {{plans: Listed[]}} */
     const {plans} = await api.get('/v1/plans', {city: homeCity}, signal);
     return plans;

@@ -1,4 +1,4 @@
-// The held seats of an event as its manager sees them. The list needs level 3.
+// The held seats of an event as its manager sees them.
 
 import {moment} from '../common/captions.js';
 import {guestLine} from '../common/guestline.js';
@@ -29,7 +29,7 @@ export class Holds {
 
   /** @returns {number} */
   #seats() {
-    return this.panel.view.session.hasCatalogue ? this.panel.event?.held ?? 0 : 0;
+    return this.panel.event?.held ?? 0;
   }
 
   render() {

@@ -156,14 +156,6 @@ export class ImportView {
     if (!(content instanceof Blob)) {
       return reject(content);
     }
-
-    const {registry} = this.session;
-    if (!registry.value) { // the default options depend on the feature level
-      await registry.refresh();
-    }
-    if (!registry.value) {
-      return reject('The server is unavailable. Choose the file again in a moment.');
-    }
     return this.#open(new ImportFile(name, content));
   }
 
@@ -176,12 +168,10 @@ export class ImportView {
       const {options, meanings, asked, choices, events, peopleQuestions} = this.file;
       Object.assign(file, {options, meanings, asked, choices, events, peopleQuestions});
       delete options['contact-changes']; // the manager has not seen which contacts this version would change
-    } else if (this.session.hasCatalogue && /\.(csv|tsv|xlsx)$/i.test(file.name)) {
+    } else if (/\.(csv|tsv|xlsx)$/i.test(file.name)) {
       file.options.ids = 'own';
     }
-    if (this.session.addressBook.isAvailable) {
-      file.options.contacts ??= 'true';
-    }
+    file.options.contacts ??= 'true';
 
     this.file = file;
     this.finished = undefined;

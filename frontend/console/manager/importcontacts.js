@@ -1,4 +1,4 @@
-// The names and addresses that an import would store or change. It needs level 10.
+// The names and addresses that an import would store or change.
 
 import {placeOf} from './importwords.js';
 import {html} from '../common/markup.js';

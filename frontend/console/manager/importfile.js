@@ -231,8 +231,7 @@ export class ImportFile {
   }
 
   /**
-   * askWithAccounts preselects the guests' accounts once a preview offers them. An older front end never does, and
-   * would reject the parameter.
+   * askWithAccounts preselects the guests' accounts once a preview offers them.
    * @param {import('../common/api.js').Api} api
    * @param {AbortSignal} signal
    */

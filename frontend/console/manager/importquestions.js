@@ -34,7 +34,7 @@ export function questions(file, preview, session) {
       <datalist id="importTypes">
         ${session.types.map(([name, label]) => html`<option value="${name}">${label}</option>`)}
       </datalist>
-      <p class="soft small">${session.hasCatalogue ? 'Choose one, or enter a new one.' : 'Choose one.'}</p>`),
+      <p class="soft small">Choose one, or enter a new one.</p>`),
     'category': () => form.field('category', 'Default seat category', ''),
     'front': () => form.pick('front', 'Where is the stage in the drawing?',
       {top: 'Top', bottom: 'Bottom', left: 'Left', right: 'Right', middle: 'Middle'}),
@@ -64,12 +64,12 @@ export function questions(file, preview, session) {
     'skip-invalid': () => form.tick('skip-invalid', 'Skip the rows with problems', 'The other rows will be imported.'),
   };
 
-  const ownIDs = (session.hasCatalogue && hasEvents) || file.options.ids === 'own';
+  const ownIDs = hasEvents || file.options.ids === 'own';
   const hasLimits = preview.tables.some((table) => table.columns.some(({meaning}) => meaning === 'seatsPerCustomer'));
-  const asksLimit = (session.hasCatalogue && hasEvents && !hasLimits) || file.options['set-seatsPerCustomer'];
+  const asksLimit = (hasEvents && !hasLimits) || file.options['set-seatsPerCustomer'];
   return [
     preview.sheets.length > 1 && form.sheets(),
-    hasGuests && session.addressBook.isAvailable && form.tick('contacts', 'Store names and email addresses',
+    hasGuests && form.tick('contacts', 'Store names and email addresses',
       'Without them, you can’t find these guests by name or send them email.'),
     peopleQuestions(file, preview),
     Object.entries(controls).filter(([name]) => file.asked.has(name)).map(([, control]) => control()),

@@ -81,29 +81,27 @@ const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|simila
 
 /**
  * rewordings remove advice about command-line flags from the importer's messages, because the form offers those
- * choices. Where a pattern has two wordings, one is that of 0.7.0, whose front ends may respond during an upgrade.
+ * choices.
  * @type {[RegExp, string][]}
  */
 const rewordings = [
-  [/(?:give|pass) --front with .*/, 'answer the question above'],
-  [/; (?:--front says|use --front to specify) where it is/, ''],
-  [/; if (?:it is not, give|that is wrong, pass) --front/, ''],
-  [/ If the column (?:says|means) something else, \w+ --column .*/, ''],
+  [/pass --front with .*/, 'answer the question above'],
+  [/; use --front to specify where it is/, ''],
+  [/; if that is wrong, pass --front/, ''],
+  [/ If the column means something else, pass --column .*/, ''],
   [/ (?:If the file has them|To use one category for all rows), pass --.*?(?= Nothing of order |$)/, ''],
   [/^The option --\S+ /, ''],
   [/ only with --column .*/, ' only if it is read as the event ID'],
   [/ with --date-order \w+/, ' in that order of day and month'],
-  [/only if (?:--sheet names it|you select it with --sheet)/, 'only if you select it'],
+  [/only if you select it with --sheet/, 'only if you select it'],
   [/run demsctl contact put ID --sign-in/, 'edit their contact details and select “May sign in”'],
   [/, specify their event with --set .*/, ', read that column as the guest’s name'],
   [/, pass --column HEADING=person for their names and addresses/,
     ', read their names and addresses as “Name or email”'],
   [/, also pass --column \S.*(?=; if the list is already imported)/, ', read that column as “Name or email” too'],
   [new RegExp(`[:;,] (?:(?![:;] ).)*${flag}.*`), ''],
-  [/(?:: raise the cluster's feature level with|, to which) demsctl cluster upgrade(?: raises the cluster)?/,
-    ': ask an operator to raise the cluster’s feature level'],
   [/run demsctl mail resend EVENT --customer ID/, 'use “Find a guest” and “Resend by email”'],
-  [/; set one with demsctl city add --zone|, which demsctl city add --zone gives it/, '; ask an operator to set one'],
+  [/; set one with demsctl city add --zone/, '; ask an operator to set one'],
   [/ with demsctl order put|, or as in: demsctl cancel .*/, ''],
 ];
 

@@ -1,4 +1,4 @@
-// The panel in which a manager gives an event a seating plan, blocks seats, and reseats guests. It needs level 4.
+// The panel in which a manager gives an event a seating plan, blocks seats, and reseats guests.
 
 import {appointment, headingOf} from '../common/captions.js';
 import {asRanges, expanded} from './ranges.js';
@@ -82,13 +82,11 @@ export class PlacesPanel {
   }
 
   /**
-   * usePlan changes the seating plan, and sends the capacity too if that is to stay. Below level 5, the cluster would
-   * otherwise replace even a capacity that is a limit.
+   * usePlan changes the seating plan, and sends the capacity too if that is to stay.
    * @param {boolean} keepsSeats
    */
   #usePlan(keepsSeats) {
-    const kept = keepsSeats || (this.#isLimit && !this.view.session.hasReseating);
-    const body = {plan: this.#wanted || null, capacity: kept ? this.#event.capacity : undefined};
+    const body = {plan: this.#wanted || null, capacity: keepsSeats ? this.#event.capacity : undefined};
     return this.#save('Changing the seating plan', 'Seating plan changed.', body);
   }
 
@@ -187,10 +185,9 @@ export class PlacesPanel {
 
   /** @param {Event} event */
   #notes(event) {
-    const {occupancy: {hall}, view: {session}} = this;
-    const canFollow = (session.registry.value?.level ?? 0) >= 6;
-    const follow = canFollow && html`<p data-key="follow"><button data-do="follow">Put all seats on sale</button></p>`;
-    return [unplacedNote(session, event, hall), unsoldNote(event, hall, follow)];
+    const {hall} = this.occupancy;
+    const follow = html`<p data-key="follow"><button data-do="follow">Put all seats on sale</button></p>`;
+    return [unplacedNote(event, hall), unsoldNote(event, hall, follow)];
   }
 
   #blocking() {

@@ -4,7 +4,7 @@ import {pageSize, readEvents} from './pages.js';
 import {shownUntil} from '../common/dates.js';
 import {daysOf, keyOf} from '../common/words.js';
 
-/** mostInCell is how many events a day of the month shows. Below level 3, no day has more. */
+/** mostInCell is how many events a day of the month shows. */
 export const mostInCell = 9;
 
 /** mostFound is how many events a search shows. */

@@ -7,7 +7,7 @@ import {namedIn} from './fields.js';
 import {listedOrder} from '../common/guestline.js';
 import {placeWords} from '../common/hall.js';
 import {roleOf} from '../common/ids.js';
-import {Load} from '../common/load.js';
+import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
 import {aSeat, byCustomer, partyOf, seatsIn, tally} from '../common/seats.js';
@@ -59,17 +59,12 @@ const fates = {
 /** @typedef {{lines: Line[], cursor?: import('../common/feed.js').Cursor}} Lines The newest is first. */
 
 export class Recent {
-  /** @type {Load<true, Lines>} */
-  changes = new Load(() => this.#exists() || undefined, (_, signal, previous) => this.#load(signal, previous));
+  /** @type {Load<boolean, Lines>} */
+  changes = new Load(always, (_, signal, previous) => this.#load(signal, previous));
 
   /** @param {import('./eventpanel.js').EventPanel} panel */
   constructor(panel) {
     this.panel = panel;
-  }
-
-  /** @returns {boolean} whether the cluster has a change feed */
-  #exists() {
-    return Boolean(this.panel.event?.revision);
   }
 
   /**
@@ -108,7 +103,7 @@ export class Recent {
           >${change ? this.#textOf(change) : text} <time class="soft" datetime="${time}">${moment(time)}</time></li>`)}
       </ol>`;
 
-    return this.#exists() && html`
+    return html`
       <section class="recent" data-key="recent">
         <div class="head"><h2>Recent changes</h2></div>
         ${loaded(this.changes, 'the recent changes', show)}

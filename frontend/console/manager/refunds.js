@@ -30,24 +30,11 @@ const emailAdvice = 'DEMS emails the guests who had tickets and are listed with 
   'the others. “Unsent email” shows whose message has not gone out.';
 
 /**
- * causeOf says why some seats are not moved. Below level 4 the cluster does not say, but the target may show it.
+ * causeOf says why some seats are not moved. It is empty unless the removal has tried to move them.
  * @param {Affected} party
- * @param {Event} [to] the one target
  */
-export function causeOf({cause, category, seats = 1}, to) {
-  if (cause) {
-    return causes[cause] ?? `the booking for the other event was rejected (${cause})`;
-  }
-  if (!to) {
-    return 'no later event can take them';
-  }
-
-  const names = Object.keys(to.categories ?? {});
-  if (category ? !names.includes(category) : names.length > 0) {
-    return causes.unknown_category;
-  }
-  const unknown = 'the other event is full, they have already booked it, or they would exceed a limit';
-  return seats > (to.seatsPerCustomer ?? 1) ? causes.too_many_seats : unknown;
+export function causeOf({cause = ''}) {
+  return cause && (causes[cause] ?? `the booking for the other event was rejected (${cause})`);
 }
 
 /** RefundPanel lists the guests of a removed event. It is gone, so the console cannot ask for them again. */
@@ -65,15 +52,13 @@ export class RefundPanel {
    * @param {Affected[]} guests.lost the cancelled bookings
    * @param {Other[]} guests.others the moved bookings, and the released holds and waiting-list entries
    * @param {import('../common/changes.js').Move[]} guests.moves of the guests who get other numbered seats
-   * @param {(party: Affected) => string} explain
    */
-  constructor(view, event, {lost, others, moves}, explain) {
+  constructor(view, event, {lost, others, moves}) {
     this.view = view;
     this.event = event;
     this.lost = lost;
     this.others = others;
     this.moves = moves;
-    this.explain = explain;
   }
 
   render() {
@@ -104,7 +89,7 @@ export class RefundPanel {
       Seats: ({seats = 1, category}) => `${seats} ${this.view.session.halls.nameOf(this.event, category)}`.trim(),
       Types: typeWords,
       Tickets: ({tickets}) => tickets?.join(' '),
-      Cause: this.explain,
+      Cause: causeOf,
     });
   }
 

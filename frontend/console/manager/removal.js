@@ -22,9 +22,6 @@ import {nameOf} from './eventnames.js';
 /** planLifetime is for how many milliseconds a preview is kept while nothing that the page can see changes. */
 const planLifetime = 10_000;
 
-const ticketsKept = 'Tickets for moved bookings stay valid, including printed ones.';
-const ticketsVoid = 'Guests who are moved get new tickets, and their printed ones stop working. Please let them know.';
-
 const fates = {
   rebook: 'Move bookings to another event',
   cancel: 'Cancel all bookings',
@@ -95,8 +92,7 @@ export class Removal {
 
   /** @returns {boolean} whether the manager can name the event that takes the bookings */
   get choosesTarget() {
-    const {view, event} = this.panel;
-    return this.isOpen && this.fate === 'rebook' && view.session.hasCatalogue && Boolean(event?.booked);
+    return this.isOpen && this.fate === 'rebook' && Boolean(this.panel.event?.booked);
   }
 
   /** @returns {boolean} whether the choice of a fate makes a difference */
@@ -149,7 +145,7 @@ export class Removal {
   }
 
   /**
-   * preview reads the targets themselves, because the response lacks their times, and before level 3 their titles.
+   * preview reads the targets themselves, because the response lacks their times.
    * @param {Event | undefined} to
    * @param {AbortSignal} [signal]
    * @returns {Promise<Plan>}
@@ -202,44 +198,24 @@ export class Removal {
       memo: {removed: panel.shown},
       check: fate === 'rebook' ? () => this.#hasShownTitles(plan, asked) : undefined,
       done: ({affected = [], released = []}) => {
-        const {view, shown} = panel;
-        const target = onlyTargetOf(plan);
-        const explain = (/** @type {Affected} */ party) => fate === 'rebook' ? causeOf(party, target) : '';
-
         panel.editor.edits = {};
-        showAffected(view, shown, {affected, released}, explain);
-
-        const text = `${report(byCustomer(affected), released)} ${this.#aboutTickets(affected)}`;
-        return {title: 'Event removed.', text};
+        showAffected(panel.view, panel.shown, {affected, released});
+        return {title: 'Event removed.', text: `${report(byCustomer(affected), released)} ${aboutTickets(affected)}`};
       },
     });
-  }
-
-  /** @param {Affected[]} affected */
-  #aboutTickets(affected) {
-    const {hasCatalogue, hasPlaces} = this.panel.view.session;
-    if (!hasCatalogue || !affected.some(isMoved)) {
-      return '';
-    }
-    if (affected.some(({formerPlaces}) => formerPlaces)) {
-      return 'Tickets for moved bookings stay valid, but some have new seats and need to be reprinted.';
-    }
-    return hasPlaces ? ticketsKept : ticketsVoid;
   }
 
   /**
    * remarks says why guests are not moved, and what the others have to know.
    * @param {Plan} plan
    */
-  #remarks(plan) {
-    const {affected} = plan;
-    const to = onlyTargetOf(plan);
-    const lost = groupBy(affected.filter((booking) => !isMoved(booking)), (booking) => causeOf(booking, to));
+  #remarks({affected}) {
+    const lost = groupBy(affected.filter((booking) => !isMoved(booking)), causeOf);
     const apart = affected.filter((booking) => booking.apart);
     const sentences = [
-      ...lost.map((all) => `${tally(all, 'booking')} cannot be moved: ${causeOf(all[0], to)}.`),
+      ...lost.map((all) => `${tally(all, 'booking')} cannot be moved: ${causeOf(all[0])}.`),
       apart.length > 0 && `${tally(apart, 'booking')} would not have seats together.`,
-      this.#aboutTickets(affected),
+      aboutTickets(affected),
     ];
     return sentences.filter(Boolean).map((sentence) => html`<span class="move">${sentence}</span>`);
   }
@@ -340,10 +316,8 @@ export class Removal {
 
     const effect = affected.length > 0 ? `${tally(moved)} will be moved, ${tally(cancelled)} cancelled. ` : '';
     const endsOthers = released.some((ended) => keyOf(ended) !== this.panel.key);
-    const carts = view.session.hasReseating ?
-      '. So will any held order that blocks its own customer from being moved' : '';
-    const others = endsOthers ?
-      `Held orders will be released in full, including their seats for other events${carts}. ` : '';
+    const others = endsOthers ? 'Held orders will be released in full, including their seats for other events. ' +
+      'So will any held order that blocks its own customer from being moved. ' : '';
     const ends = released.length > 0 ? `${endings(released)} will be released. ${others}` : '';
     const isMove = this.fate === 'rebook' && affected.length > 0;
     const targets = isMove && [moves.map((move) => this.#move(move)), this.#remarks(plan)];
@@ -392,14 +366,20 @@ function isEmpty({affected, released}) {
   return affected.length + released.length === 0;
 }
 
-/** @param {Plan} plan */
-function onlyTargetOf({to, moves}) {
-  return to ?? (moves.length === 1 ? moves[0].event : undefined);
-}
-
 /** @param {Plan} [plan] */
 function titlesIn(plan) {
   return plan?.moves.map(({event}) => event.title ?? '') ?? [];
+}
+
+/** @param {Affected[]} affected */
+function aboutTickets(affected) {
+  if (!affected.some(isMoved)) {
+    return '';
+  }
+  if (affected.some(({formerPlaces}) => formerPlaces)) {
+    return 'Tickets for moved bookings stay valid, but some have new seats and need to be reprinted.';
+  }
+  return 'Tickets for moved bookings stay valid, including printed ones.';
 }
 
 /**
@@ -423,14 +403,13 @@ function report(affected, released) {
  * @param {import('./city.js').CityView} view
  * @param {import('../common/types.js').Event} removed
  * @param {{affected?: Affected[], released?: import('../common/types.js').Effect[]}} effects
- * @param {(party: Affected) => string} explain says why some seats were not moved
  */
-export function showAffected(view, removed, {affected = [], released = []}, explain) {
+export function showAffected(view, removed, {affected = [], released = []}) {
   const lost = affected.filter((party) => !isMoved(party));
   const others = [...affected.filter(isMoved), ...released];
   const moves = movesIn({eventType: removed.eventType, affected});
   if (lost.length + others.length > 0) {
-    const guests = new RefundPanel(view, removed, {lost, others, moves}, explain);
+    const guests = new RefundPanel(view, removed, {lost, others, moves});
     view.open(lost.length === 0 && moves.length > 0 ? new ReprintPanel(view, guests, moves) : guests);
   } else if (view.panel?.key === keyOf(removed)) {
     view.open(undefined);

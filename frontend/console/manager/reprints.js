@@ -1,4 +1,4 @@
-// The panel with the tickets that have moved to other seats, and so need to be printed again. It needs level 5.
+// The panel with the tickets that have moved to other seats, and so need to be printed again.
 
 import {movesIn} from '../common/changes.js';
 import {readChanges} from '../common/feed.js';
@@ -87,7 +87,7 @@ export class ReprintPanel {
       /** @type {import('../common/types.js').Schedule} */
       const {bookings} = await this.view.session.api.get(`${customerPath(customerID)}/bookings`, {}, signal);
       for (const booking of bookings) {
-        found.push({...booking, customerID, tickets: booking.tickets?.filter(({ticket}) => numbers.has(ticket))});
+        found.push({...booking, customerID, tickets: booking.tickets.filter(({ticket}) => numbers.has(ticket))});
       }
     }
     return found;

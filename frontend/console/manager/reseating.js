@@ -1,4 +1,4 @@
-// The step in which a manager sees who has a seat. From level 5 on, that guest can get another.
+// The step in which a manager sees who has a seat, and gives that guest another.
 
 import {moment} from '../common/captions.js';
 import {movesIn} from '../common/changes.js';
@@ -104,7 +104,7 @@ export class Reseating {
 
     /** @type {import('../common/types.js').Schedule} */
     const {bookings} = await view.session.api.get(`${customerPath(seat.customerID)}/bookings`, {}, signal);
-    return {seat, party: bookings.find((booking) => keyOf(booking) === key)?.tickets?.map(({place}) => place)};
+    return {seat, party: bookings.find((booking) => keyOf(booking) === key)?.tickets.map(({place}) => place)};
   }
 
   /** reseat asks for an exchange only if the manager has been shown a guest at the target. */
@@ -142,7 +142,7 @@ export class Reseating {
     }
 
     const {seat} = this.sitter.value ?? {};
-    const mayMove = this.panel.view.session.hasReseating && seat && !seat.expires;
+    const mayMove = seat && !seat.expires;
     const move = mayMove && html`<button type="button" class="main" data-do="move">Move to another seat</button>`;
     return html`
       <div class="note sitter" data-key="sitter" role="status">

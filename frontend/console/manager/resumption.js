@@ -25,7 +25,7 @@ export async function resume(view, {memo: {customer, key, sale, removed} = {}, a
   const receiver = answer?.ticket?.customerID;
 
   if (answer && removed) {
-    showAffected(view, removed, answer, () => '');
+    showAffected(view, removed, answer);
   } else if (answer && sale && panel instanceof CounterPanel && panel.key === key) {
     await panel.showSale(sale); // shows the tickets, so that the clerk doesn't make the same sale twice
   } else if (answer && (sale || receiver)) {

@@ -1,4 +1,4 @@
-// The step in which a manager gives one ticket another type. It needs level 7.
+// The step in which a manager gives one ticket another type.
 
 import {isolated} from '../common/bidi.js';
 import {orderPath} from '../common/ids.js';

@@ -16,7 +16,7 @@ const othersShown = 50;
 /** @typedef {import('../common/types.js').EventPage} EventPage */
 /** @typedef {{repeats: Event[], others: Event[]}} Candidates Repeats have the title of the removed event. */
 
-/** Targets is the choice of the one event that takes the bookings. It needs level 3. */
+/** Targets is the choice of the one event that takes the bookings. */
 export class Targets {
   /** @type {Event | null | undefined} null for the cluster's own choice; undefined until the manager has chosen */
   chosen = undefined;

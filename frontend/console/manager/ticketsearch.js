@@ -1,4 +1,4 @@
-// The search for tickets at all events of a manager's city. It needs level 8.
+// The search for tickets at all events of a manager's city.
 
 import {appointment, headingOf} from '../common/captions.js';
 import {customerOf, isTypedID} from '../common/customer.js';
@@ -65,7 +65,7 @@ export class TicketSearch {
   takes(text) {
     const [, prefix] = /^([a-z]{3}c)(:.+|\d{4})$/i.exec(text) ?? [];
     const isID = prefix && (prefix === prefix.toUpperCase() || prefix.toUpperCase() === `${this.session.homeCity}C`);
-    return this.session.hasDesk && text !== '' && !isID;
+    return text !== '' && !isID;
   }
 
   /**
@@ -76,10 +76,7 @@ export class TicketSearch {
   async ask(query) {
     const asked = query === undefined ? undefined : {query, press: ++this.#presses};
     this.#asked = asked;
-    const failure = await this.result.refresh();
-    if (failure?.code === 'upgrade_required') { // the cluster was restored at a lower level
-      await this.session.registry.refresh();
-    }
+    await this.result.refresh();
 
     const {value} = this.result;
     const named = asked && asked === this.#asked && customerOf(asked.query, this.session.homeCity);
@@ -147,7 +144,7 @@ export class TicketSearch {
     const query = this.#asked?.query ?? '';
     const id = customerOf(query, this.session.homeCity);
     const mayBeCode = likeCode.test(id.replace(/[^a-z0-9]/gi, '').slice(4));
-    const mayBeContact = this.session.addressBook.isAvailable && !isTypedID(query); // the ID becomes part of a URL
+    const mayBeContact = !isTypedID(query); // the ID becomes part of a URL
     const isID = !mayBeCode && !mayBeContact && new RegExp(`^${patterns.customer}$`).test(id);
     return isID && !tickets.some(({customerID}) => customerID === id) && html`
       <p class="small soft" data-key="lookUp">

@@ -1,4 +1,4 @@
-// The step in which a manager gives a ticket to another customer, or gives it a new code. It needs level 4.
+// The step in which a manager gives a ticket to another customer, or gives it a new code.
 
 import {CustomerField} from './customerfield.js';
 import {catchFocus, focusOn} from '../common/input.js';
@@ -63,7 +63,7 @@ export class Transfer {
 
   /** @param {Ticket} ticket */
   button({ticket, checkedIn}) {
-    return this.panel.view.session.hasPlaces && !checkedIn && html`
+    return !checkedIn && html`
       <button class="quiet" data-do="transfer" value="${ticket}" aria-label="Transfer ticket ${ticket}"
         >Transfer</button>`;
   }

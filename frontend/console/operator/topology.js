@@ -5,7 +5,6 @@ import {Failure} from '../common/failure.js';
 import {html} from '../common/markup.js';
 import {blockedIf, confirmation, loaded, note, outcome} from '../common/parts.js';
 import {count} from '../common/words.js';
-import {firstVersions} from './levels.js';
 
 /** @typedef {import('./compare.js').Status} Status */
 /** @typedef {import('../common/types.js').NodeStatus} NodeStatus */
@@ -57,14 +56,10 @@ export class Topology {
 
   /** @param {string} level */
   #askUpgrade(level) {
-    const older = firstVersions[level] ? `older than version ${firstVersions[level]}` : 'that do not support it';
     this.question = {
       title: `Raise the feature level to ${level}?`,
-      text: `This cannot be undone. Servers ${older} cannot run in the cluster afterwards. ` +
-        'Older versions of demsctl cannot verify the backups that they save, ' +
-        'and older Go clients report new error codes as “internal”. ' +
-        'From level 3, older clients leave events with custom IDs or types out of lists and exports, ' +
-        'and older relays stop when they reach one.',
+      text: `This cannot be undone. Servers that do not support level ${level} cannot run in the cluster afterwards. ` +
+        'Older versions of demsctl cannot verify the backups that they save.',
       yes: 'Upgrade permanently',
       change: {
         what: 'Upgrading the cluster',
@@ -200,7 +195,7 @@ export class Topology {
 
   /** @param {Status} status */
   render({level, nodes}) {
-    const canChange = this.session.changesCluster && (level ?? 0) >= 2;
+    const canChange = this.session.changesCluster;
     const question = this.question && confirmation({...this.question, blocked: this.action.busy});
     const reply = [question, (!question || this.action.isInDoubt) && outcome(this.action)];
     const isOfCity = (this.question?.change ?? this.action.order)?.path.startsWith('/v1/cities/');
@@ -220,7 +215,6 @@ export class Topology {
             <div>${isOfCity && reply}</div>
           </div>
         </div>
-        ${level === 1 && html`<p class="soft">To change nodes and cities, upgrade to feature level 2 or higher.</p>`}
       </section>`;
   }
 

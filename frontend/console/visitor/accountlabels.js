@@ -3,17 +3,17 @@
 import {moment} from '../common/captions.js';
 import {t} from '../common/language.js';
 
-/** @typedef {{customerID: string, name?: string, city?: string, updatedAt?: string, bookings?: number}} Account */
+/** @typedef {{customerID: string, name?: string, city: string, updatedAt?: string, bookings?: number}} Account */
 
 /**
- * accountLabels returns a different label for each of accounts. An older front end sends only their names.
+ * accountLabels returns a different label for each of accounts.
  * @param {import('../common/session.js').Session} session
  * @param {Account[]} accounts
  */
 export function accountLabels(session, accounts) {
   const labels = accounts.map(({name, city, updatedAt, bookings}) => {
     const facts = [
-      city && !session.hasOneCity && session.cityName(city),
+      !session.hasOneCity && session.cityName(city),
       bookings !== undefined && t('signIn.bookings', {count: bookings}),
       updatedAt && t('signIn.updated', {time: moment(updatedAt)}),
     ];

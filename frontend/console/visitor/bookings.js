@@ -70,7 +70,7 @@ function entry(view, booking) {
   return html`
     <li class="ticket ${isPicked && 'picked'} ${isPast(booking) && 'past'}" data-key="${key}">
       ${!isLinked(booking) && summary(view.session, booking)}
-      ${booking.tickets && seatLines(view, booking)}
+      ${seatLines(view, booking)}
       ${isGiven ? question(view, booking) : buttons(view, booking)}
     </li>`;
 }
@@ -82,7 +82,7 @@ function entry(view, booking) {
  * @param {Booking} booking
  */
 function seatLines({session}, booking) {
-  const {tickets = []} = booking;
+  const {tickets} = booking;
   const named = tickets.map((one) => isOfConsole(one) || session.hidesIDs ? {...one, orderID: undefined} : one);
   const groups = groupBy(named, ({orderID = '', category = ''}) => `${orderID} ${category}`);
   const parties = groups.map((group) => {
@@ -127,12 +127,12 @@ function buttons(view, booking) {
   const changes = offered.map((name) => html`
     <button class="quiet" data-key="${name}" data-do="${name}" value="${key}" ${blockedIf(view.action.busy)}
       aria-label="${t(changeWords[name].label, {event: label})}">${t(changeWords[name].button)}</button>`);
-  const toCalendar = view.session.hasBoxOffice && !isPast(booking) && html`
+  const toCalendar = !isPast(booking) && html`
     <button class="quiet" data-do="calendar" value="${key}" aria-label="${labelled(t('booking.toCalendar'), label)}"
       >${t('booking.toCalendar')}</button>`;
-  const show = t('booking.show', {count: booking.tickets?.length ?? 0});
+  const show = t('booking.show', {count: booking.tickets.length});
   const isNextStep = isLinked(booking) && !view.chooser.event && !view.claims.holdOn(booking);
-  const toTickets = booking.tickets && html`
+  const toTickets = html`
     <button class="${isNextStep ? 'main' : 'quiet'} show" data-key="tickets" data-do="tickets" value="${key}"
       aria-label="${labelled(show, label)}">${show}</button>`;
   const toMore = view.mayAddTo(booking) && html`
@@ -152,7 +152,7 @@ function buttons(view, booking) {
  * @returns {{offered: string[], why?: string}}
  */
 function changesOf(view, booking) {
-  const {tickets = []} = booking;
+  const {tickets} = booking;
   if (tickets.some(({checkedIn}) => checkedIn) && view.session.role !== 'manager') {
     return {offered: [], why: t('booking.locked')};
   }

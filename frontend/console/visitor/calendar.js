@@ -23,9 +23,8 @@ const maxSequence = 2 ** 31 - 1;
  * @param {string} about.bookedFor the name or ID that the reader knows the customer by, if any
  * @param {string} [about.zone]
  * @param {number} about.now
- * @param {boolean} about.hasOneEnd
  */
-export function calendarEntry(booking, {customer, kind, bookedFor, zone, now, hasOneEnd}) {
+export function calendarEntry(booking, {customer, kind, bookedFor, zone, now}) {
   const {eventType, eventID, title, venue, startTime} = booking;
   const description = sentences(
     bookedFor ? t('calendar.bookedFor', {name: bookedFor}) : t('calendar.booked'),
@@ -40,7 +39,7 @@ export function calendarEntry(booking, {customer, kind, bookedFor, zone, now, ha
     `UID:${eventType}-${eventID}-${customer}@dems`,
     `DTSTAMP:${compact(now)}Z`,
     `SEQUENCE:${Math.min(booking.revision ?? 0, maxSequence)}`,
-    ...timesOf(booking, hasOneEnd, zone),
+    ...timesOf(booking, zone),
     `SUMMARY:${calendarText(title ?? kind)}`,
     ...(venue ? [`LOCATION:${calendarText(venue)}`] : []),
     `DESCRIPTION:${calendarText(description)}`,
@@ -53,21 +52,18 @@ export function calendarEntry(booking, {customer, kind, bookedFor, zone, now, ha
 /**
  * timesOf returns start and end as the clock at the venue shows them. An event without a start fills its days.
  * @param {Captioned} event
- * @param {boolean} hasOneEnd false below level 9, where an event of one day with an open end gets no end
  * @param {string} [zone] that of the city, if it has one
  */
-function timesOf(event, hasOneEnd, zone) {
+function timesOf(event, zone) {
   const first = dateOf(event);
-  const {startTime, endTime = startTime, endDate = first} = event;
+  const {startTime} = event;
   const end = compact(localEndOf(event));
   if (!startTime) {
     return [`DTSTART;VALUE=DATE:${compact(at(first)).slice(0, 8)}`, `DTEND;VALUE=DATE:${end.slice(0, 8)}`];
   }
 
   const inZone = zone ? `;TZID=${zone}` : '';
-  const start = `DTSTART${inZone}:${compact(at(first, startTime))}`;
-  const hasOpenEnd = endTime === startTime && endDate === first;
-  return hasOpenEnd && !hasOneEnd ? [start] : [start, `DTEND${inZone}:${end}`];
+  return [`DTSTART${inZone}:${compact(at(first, startTime))}`, `DTEND${inZone}:${end}`];
 }
 
 /**

@@ -75,7 +75,7 @@ function waysToBook(view, event) {
   if (hold && view.claims.types.areNeeded(hold)) {
     return options(button(view, event, 'book', 'event.chooseTypes'));
   }
-  if (hold || !view.session.hasCatalogue) {
+  if (hold) {
     return button(view, event, 'book', 'event.book');
   }
   if (view.order.isFull) {

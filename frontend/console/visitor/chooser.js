@@ -88,7 +88,7 @@ export class Chooser {
       // A hall's small categories are for special needs, so propose the category with the most available seats.
       const proposed = categoriesOf(event).sort(([, one], [, other]) => event.plan ? other - one : 0);
       const roomy = proposed.filter(([, available]) => available >= this.view.seatsWanted).map(([name]) => name);
-      const owned = this.view.bookingOf(event)?.tickets?.map(({category = ''}) => category) ?? [];
+      const owned = this.view.bookingOf(event)?.tickets.map(({category = ''}) => category) ?? [];
       this.#category = owned.find((name) => roomy.includes(name)) ?? roomy[0] ?? '';
       this.#isApart = false;
       this.#opened = event;

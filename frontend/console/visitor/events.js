@@ -170,7 +170,7 @@ export class EventsView {
     return [...this.schedule.value?.bookings ?? [], ...this.claims.holds, ...this.claims.waits];
   }
 
-  /** @returns {boolean} whether rows can have buttons. Those depend on the customer's seats, and on the level. */
+  /** @returns {boolean} whether rows can have buttons. Those depend on the customer's seats, and on time zones. */
   get knowsChoices() {
     return this.session.isStranger || [this.schedule, this.session.registry].every(({state}) => state !== 'loading');
   }
@@ -259,8 +259,7 @@ export class EventsView {
     forgetOtherTypes(customer, [...holds, ...waits]);
 
     const restricted = this.session.actsForOthers ? holds : [...bookings, ...holds];
-    const withTerms = restricted.filter(({seats}) => seats); // seats and terms exist from level 3 on
-    const terms = await this.terms.of(withTerms, this.listing.events.value?.events ?? [], signal);
+    const terms = await this.terms.of(restricted, this.listing.events.value?.events ?? [], signal);
     return {bookings, holds, waits, terms};
   }
 
@@ -273,11 +272,10 @@ export class EventsView {
     }
 
     const captioned = this.#captioned(event);
-    const entry = this.listed(event) ?? await withRevision(session.api, captioned) ?? captioned;
+    const entry = this.listed(event) ?? await withRevision(session.api, event) ?? captioned;
     const zone = session.zoneOf(cityOf(event.eventID));
-    const {hasOneEnd} = session;
     const bookedFor = session.isStaff ? customer : session.ownName;
-    const about = {customer, kind: kindOf(session, event), bookedFor, zone, now: session.api.clock.now(), hasOneEnd};
+    const about = {customer, kind: kindOf(session, event), bookedFor, zone, now: session.api.clock.now()};
     const name = session.showsIDOf(entry) ? keyOf(event) : entry.title ?? session.typeLabel(event.eventType);
     download(`${name.replace(/[^\p{L}\p{M}\p{N}:_.]+/gu, '-')}.ics`, calendar.calendarEntry(entry, about));
   }
@@ -313,7 +311,7 @@ export class EventsView {
    * @param {EventKey} booked
    */
   async #chooseMore(booked) {
-    const event = this.listed(booked) ?? await withRevision(this.session.api, this.#captioned(booked));
+    const event = this.listed(booked) ?? await withRevision(this.session.api, booked);
     if (event) {
       this.dropIntentions();
       this.action.moveOn();
@@ -518,7 +516,7 @@ export class EventsView {
    */
   mayWaitFor(event) {
     const isOnSale = this.session.salesOf(event) === 'open'; // here, this applies to managers too
-    return Boolean(event.revision) && isOnSale && !this.swapping && !isPast(event) && !this.forbidsHolding(event);
+    return isOnSale && !this.swapping && !isPast(event) && !this.forbidsHolding(event);
   }
 
   /**
@@ -615,7 +613,7 @@ export class EventsView {
           ${this.customer ? bookingsOf(this) : invitation}
           ${this.claims.renderWaits()}
         </div>
-        <div class="${this.session.hasBoxOffice && 'box-office'}">${listing}</div>
+        <div class="listing">${listing}</div>
       </div>
       <div class="outcome">
         ${!hasRow && answer}
@@ -631,7 +629,7 @@ export class EventsView {
         <p>
           <b>${t('swap.heading', {event: this.label(booking)})}</b>
           ${t('swap.advice', {count: this.seatsWanted})}
-          ${this.session.hasCatalogue && t('swap.newTickets')}
+          ${t('swap.newTickets')}
         </p>
         <button data-do="keep" autofocus ${blockedIf(this.action.busy)}>${t('swap.cancel')}</button>
       </div>`;

@@ -1,10 +1,9 @@
 // The programme: the coming events or those of a month, as customers search them, a page at a time.
 
-import {firstDayFrom, lastingInto, slotOf} from '../common/dates.js';
+import {firstDayFrom, slotOf} from '../common/dates.js';
 import {isLinked, linkedEvent} from './eventlink.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {groupBy} from '../common/groups.js';
-import {cityOf, readShortID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {rich, t} from '../common/language.js';
 import {Load} from '../common/load.js';
@@ -19,9 +18,6 @@ import {canHaveEvents, day, daysOf, monthName, monthOffset, slots, today} from '
 
 /** pageSize is how many events are shown, and asked for, at a time. */
 const pageSize = 100;
-
-/** monthSize replaces it below level 3, where a day has at most nine events in a city. */
-const monthSize = 1000;
 
 /**
  * typesLifetime is for how many milliseconds usedTypes is cached. After that, it is checked again if the page is in
@@ -206,8 +202,6 @@ export class Listing {
    * @returns {Promise<EventPage>}
    */
   async #loadPage(query, signal) {
-    const {api, registry, hasCatalogue} = this.session;
-    const limit = registry.value && !hasCatalogue ? monthSize : pageSize;
     if (query.eventID) {
       return this.#loadOne(query, signal);
     }
@@ -217,25 +211,21 @@ export class Listing {
     this.#firstPage = undefined;
 
     /** @type {EventPage} */
-    const {events, next} = known ?? await api.get('/v1/events', {...query, limit}, signal);
+    const {events, next} = known ?? await this.session.api.get('/v1/events', {...query, limit: pageSize}, signal);
     if (isUnfiltered) {
       this.#comingTypes = events.map(({eventType}) => eventType);
     }
     this.#checksTypes ||= !isUnfiltered || Boolean(next) || events.length === 0;
-    return {events: lastingInto(query.from, events), next};
+    return {events, next};
   }
 
   /**
-   * loadOne finds a short ID by its day, which works at any level.
    * @param {Record<string, string>} event
    * @param {AbortSignal} signal
    */
   async #loadOne({eventType, eventID}, signal) {
-    const date = this.session.hasCatalogue ? undefined : readShortID(eventID)?.date;
-    const filter = date ? {city: cityOf(eventID), from: date, until: date, limit: monthSize} : {eventID};
-
     /** @type {EventPage | Failure} */
-    const page = await this.session.api.get('/v1/events', {eventType, ...filter}, signal).catch(asFailure);
+    const page = await this.session.api.get('/v1/events', {eventType, eventID}, signal).catch(asFailure);
     if (!(page instanceof Failure)) {
       return {events: page.events.filter(isLinked)};
     }
@@ -390,7 +380,7 @@ export class Listing {
   }
 
   #searchField() {
-    return this.session.hasBoxOffice && html`
+    return html`
       <form class="search" role="search" data-key="search" data-input="search" data-submit="search">
         <label for="search">${t('search.label')}</label>
         <input id="search" type="search" name="q" value="${this.search}" placeholder="${t('search.hint')}"

@@ -1,11 +1,9 @@
 // The notices for the signed-in customer, both live and since the last visit.
 
 import {appointment, labelOf, moment, subjectOf} from '../common/captions.js';
-import {dateOf} from '../common/dates.js';
 import {isLinked, linkedEvent} from './eventlink.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {readChanges} from '../common/feed.js';
-import {cityOf, isOwn} from '../common/ids.js';
 import {rich, t} from '../common/language.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -70,8 +68,8 @@ export class News {
   }
 
   #customer() {
-    const {role, user, hasBoxOffice} = this.session;
-    return role === 'customer' && hasBoxOffice ? user : undefined;
+    const {role, user} = this.session;
+    return role === 'customer' ? user : undefined;
   }
 
   /**
@@ -132,11 +130,8 @@ export class News {
         continue;
       }
 
-      // Only level 3 finds an event by its ID.
       const {eventType, eventID} = event;
-      const sameDay = {city: cityOf(eventID), from: dateOf(event), until: dateOf(event), limit: 1000};
-      const query = {eventType, ...(isOwn(eventID) || this.session.hasCatalogue ? {eventID} : sameDay)};
-      const page = await this.session.api.get('/v1/events', query, signal).catch(asFailure);
+      const page = await this.session.api.get('/v1/events', {eventType, eventID}, signal).catch(asFailure);
       if (page instanceof Failure) {
         return;
       }
@@ -211,7 +206,7 @@ export class News {
       <li data-key="${key}">
         <b>${headline}</b>
         ${withStop(this.#subject(notice))} ${cause}
-        ${notice.target && this.session.hasCatalogue && t(tickets)}
+        ${notice.target && t(tickets)}
         ${moments}
         ${isBookable && html`
           <button class="${!needsTypes && !linkedEvent() && 'main'}" data-do="accept" value="${keyOf(event)}"

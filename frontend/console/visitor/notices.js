@@ -24,7 +24,7 @@ import {eventOf, keyOf} from '../common/words.js';
  * @property {number} [seats]
  * @property {string} [orderID]
  * @property {(string | undefined)[]} [places] the new ones
- * @property {boolean} [keepsTickets] a move has left the tickets valid
+ * @property {boolean} [keepsTickets] a move has left the tickets valid, which an old change may not have
  */
 
 /** times are the details that say when an event is, beside its date. */

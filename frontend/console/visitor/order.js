@@ -161,7 +161,7 @@ export class Order {
    * @returns {Item[]} with their seat numbers in the order of the tickets
    */
   #bookedIn(id) {
-    const seats = this.view.schedule.value?.bookings.flatMap(({eventType, eventID, tickets = []}) => {
+    const seats = this.view.schedule.value?.bookings.flatMap(({eventType, eventID, tickets}) => {
       return tickets.filter(({orderID}) => orderID === id).map((ticket) => ({...ticket, eventType, eventID}));
     });
     return merged(seats ?? [], itemKey);

@@ -76,7 +76,7 @@ export class Tickets {
     return view.question.render(`pass ${ticket}`) || (!checkedIn && html`
       <p class="do">
         ${!view.needsShop(booking) && button('cancelTicket', t('booking.cancel'))}
-        ${view.session.hasPlaces && button('replaceTicket', t('ticket.replace'))}
+        ${button('replaceTicket', t('ticket.replace'))}
       </p>`);
   }
 
@@ -106,7 +106,7 @@ export class Tickets {
   open(events) {
     if (!this.#left?.aborted && !this.areShown) {
       const bookings = this.view.schedule.value?.bookings.filter((booking) => events?.includes(keyOf(booking)));
-      const numbers = bookings?.flatMap(({tickets = []}) => tickets.map(({ticket}) => ticket));
+      const numbers = bookings?.flatMap(({tickets}) => tickets.map(({ticket}) => ticket));
       history.pushState({ticketsOf: this.view.customer, events, numbers}, '');
       this.#arrive();
     }
@@ -136,7 +136,7 @@ export class Tickets {
   #bookings() {
     const {events, numbers} = history.state ?? {};
     const isWanted = (/** @type {Booking} */ booking) => {
-      return events.includes(keyOf(booking)) || booking.tickets?.some(({ticket}) => numbers?.includes(ticket));
+      return events.includes(keyOf(booking)) || booking.tickets.some(({ticket}) => numbers?.includes(ticket));
     };
 
     const bookings = this.areShown ? this.view.schedule.value?.bookings ?? [] : [];

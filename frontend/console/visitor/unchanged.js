@@ -8,8 +8,8 @@ import {keyOf} from '../common/words.js';
 /** @typedef {import('../common/types.js').Item} Item */
 
 /**
- * ifUnchanged returns the steps that send a request only while the order is as the page shows it. From level 4 on, the
- * cluster also rejects the request if the order changes between the check and the request.
+ * ifUnchanged returns the steps that send a request only while the order is as the page shows it. The cluster also
+ * rejects the request if the order changes between the check and the request.
  * @param {import('./events.js').EventsView} view
  * @param {string | undefined} id of the order; none for a new one
  * @param {Item[]} shown its items
@@ -44,9 +44,7 @@ export function ifUnchanged({session, customer, schedule, updates}, id, shown, s
       await schedule.refresh();
       throw new Failure(t('order.outdated'), 412);
     }
-    if (revision) {
-      headers['If-Match'] = `"${revision}"`;
-    }
+    headers['If-Match'] = `"${revision}"`;
     return true;
   };
   return {check, headers};

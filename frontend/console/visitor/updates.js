@@ -158,7 +158,7 @@ export class Updates {
     const {sequence, setup} = failure ? {sequence: undefined, setup: undefined} : session.api.marks;
     const [personal] = await Promise.all([
       session.isStranger ? undefined : this.#readPersonal(sequence),
-      failure?.isOutage ? undefined : session.followSetup(setup), // that would be four more requests that fail
+      failure?.isOutage ? undefined : session.followSetup(setup), // that would be three more requests that fail
       (sequence !== before || view.nextFree.offer.failure) && view.nextFree.offer.refresh(),
       view.listing.recheckTypes(),
     ]);

@@ -10,19 +10,24 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/writes"
-	"dems/internal/feature"
-	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 
-// Change implements frontend.Changer.Change.
+// Change implements frontend.Core.Change.
 func (o *Operator) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
 	if err := change.Check(); err != nil {
 		return cluster.Changed{}, dems.Errorf(dems.MalformedRequest, "%v.", err)
 	}
 
-	if change.Kind == cluster.Raise {
+	var err error
+	if change.Kind == cluster.Raise { // it is also how an operator gets older nodes to the floor
 		change.Level = cmp.Or(change.Level, cluster.MaxLevel)
+		_, err = o.Members.AwaitVoters(ctx, o.Workers)
+	} else {
+		err = o.Level.Require(ctx, change.Needs())
+	}
+	if err != nil {
+		return cluster.Changed{}, err
 	}
 	if change.Level > cluster.MaxLevel {
 		reason := fmt.Sprintf("front end %s runs version %.64q, whose highest level is %d", o.FrontEnd, o.Version,
@@ -33,7 +38,7 @@ func (o *Operator) Change(ctx context.Context, change cluster.Change) (cluster.C
 
 	var changed cluster.Changed
 	mayBeMade := false // an attempt had an unknown outcome, so the change may be in the log
-	err := o.askLeader(ctx, func(ctx context.Context, leader *members.Node) (final, retry error) {
+	err = o.askLeader(ctx, func(ctx context.Context, leader *members.Node) (final, retry error) {
 		to := writes.Target{Leader: leader, Node: leader}
 		if view := o.Members.View(); view.HasLeader() {
 			// The request may have to go through a relay, which is a voter that forwards it to the leader. If the
@@ -74,28 +79,15 @@ func (o *Operator) askChange(
 		return cluster.Changed{}, cluster.NewReplicaError(cluster.NotApplied, err)
 	}
 
-	// The requested level is checked here, because a leader of version 0.2.0 ignores it, and always raises to level 2.
-	isRaise, current := change.Kind == cluster.Raise, max(status.Topology.Level, cluster.Level1)
-	tooOld := func() cluster.Changed {
-		if isRaise {
-			return quorum.RaiseBlocked(change.Level, o.blockingNodes(ctx, &status, change.Level)...)
-		}
-		return quorum.UpgradeRequiredFor(change.Kind)
-	}
-
-	switch {
-	case isRaise && change.Level < current:
+	switch current := status.Topology.Level; {
+	case change.Kind != cluster.Raise:
+	case change.Level < current:
 		return quorum.LevelNeverFalls(current, change.Level), nil
-	case isRaise && !feature.Has(change.Level, feature.Topology): // level 1 was requested, and the cluster is at level 1
-		return cluster.Changed{}, nil
-	case isRaise && status.MaxLevel < change.Level, !feature.Has(status.MaxLevel, feature.Topology):
-		return tooOld(), nil
+	case change.Level > status.MaxLevel: // the leader could not decode the raise
+		return quorum.RaiseBlocked(change.Level, o.blockingNodes(ctx, &status, change.Level)...), nil
 	}
 
 	changed, err := leader.Replica.Change(ctx, *change)
-	if replica.Lacks(err) {
-		return tooOld(), nil
-	}
 	if cluster.KindOf(err) == cluster.BadRequest {
 		_, reason := members.Refusal(err)
 		return cluster.Refusef(dems.UnsafeChange, "The nodes rejected the change: %s.", reason), nil

@@ -22,6 +22,7 @@ import (
 type Operator struct {
 	FrontEnd, Version string // the ID of this front end, and the version of its binary
 	Members           *members.Tracker
+	Level             *members.LevelGate
 	Targets           Router
 	// Revocations returns the revocations that a majority has.
 	Revocations func(ctx context.Context) ([]cluster.Revocation, error)
@@ -35,7 +36,7 @@ type Router interface {
 	Avoid(to writes.Target)
 }
 
-// Replace implements frontend.Cluster.Replace.
+// Replace implements frontend.Core.Replace.
 //
 // It does not retry a request whose outcome is unknown: if the first one was carried out, a second would replace the
 // node again.
@@ -117,7 +118,7 @@ func (o *Operator) whileLeading(ctx context.Context, leader *members.Node) (_ co
 	}
 }
 
-// Inject implements frontend.Cluster.Inject.
+// Inject implements frontend.Core.Inject.
 func (o *Operator) Inject(ctx context.Context, id cluster.NodeID, fault cluster.Fault) error {
 	n, err := o.awaitNode(ctx, id)
 	if err != nil {
@@ -126,16 +127,15 @@ func (o *Operator) Inject(ctx context.Context, id cluster.NodeID, fault cluster.
 	return o.inject(ctx, []*members.Node{n}, fault)
 }
 
-// EndFaults implements frontend.Cluster.EndFaults.
+// EndFaults implements frontend.Core.EndFaults.
 //
 // It ignores nodes that cannot be reached, as long as others respond. Usually their processes have exited, which has
 // cleared their faults.
 func (o *Operator) EndFaults(ctx context.Context) error {
-	view, err := o.Members.AwaitVoters(ctx, o.Workers)
-	if err != nil {
+	if err := o.Level.RequireFloor(ctx); err != nil {
 		return err
 	}
-	return o.inject(ctx, view.Distinct(), cluster.Fault{})
+	return o.inject(ctx, o.Members.View().Distinct(), cluster.Fault{})
 }
 
 // inject sends fault to nodes. The zero fault clears all faults. It succeeds if at least one node accepts it, and no
@@ -181,13 +181,12 @@ func (o *Operator) inject(ctx context.Context, nodes []*members.Node, fault clus
 		dems.Errorf(dems.Unavailable, "No response from %s. Check GET /v1/cluster.", strings.Join(silent, ", "))))
 }
 
-// awaitNode returns the node id, or NotFound. It first waits until the members are known.
+// awaitNode returns the node id, or NotFound. It first waits for the floor, and so until the members are known.
 func (o *Operator) awaitNode(ctx context.Context, id cluster.NodeID) (*members.Node, error) {
-	view, err := o.Members.AwaitVoters(ctx, o.Workers)
-	if err != nil {
+	if err := o.Level.RequireFloor(ctx); err != nil {
 		return nil, err
 	}
-	if n := view.Find(id); n != nil {
+	if n := o.Members.View().Find(id); n != nil {
 		return n, nil
 	}
 	return nil, dems.Errorf(dems.NotFound, "There is no node %s. GET /v1/cluster lists the nodes.", id)

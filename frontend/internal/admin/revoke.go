@@ -13,11 +13,15 @@ import (
 	"dems/internal/wait"
 )
 
-// Revoke implements frontend.Cluster.Revoke.
+// Revoke implements frontend.Core.Revoke.
 //
 // It retries a request whose outcome is unknown, because storing a revocation twice does no harm. It also has a
 // majority confirm the revocation, because a wrong leader could report success without storing it.
 func (o *Operator) Revoke(ctx context.Context, revocation cluster.Revocation) (sequence uint64, err error) {
+	if err := o.Level.Require(ctx, revocation.Needs()); err != nil {
+		return 0, err
+	}
+
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RevocationEntry, Revocation: revocation})
 	mayBeApplied := false
 	err = o.askLeader(ctx, func(ctx context.Context, leader *members.Node) (final, err error) {

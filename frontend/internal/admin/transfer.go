@@ -10,7 +10,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -24,12 +23,16 @@ const (
 
 var errDeposed = cluster.NewReplicaError(cluster.NotLeader, errors.New("it did not hand over, so its followers have deposed it"))
 
-// Transfer implements frontend.Cluster.Transfer.
+// Transfer implements frontend.Core.Transfer.
 //
 // A faulty leader may be unable to hand over, so the followers are asked to depose one that doesn't. They do so
 // only once, because if the next leader fails too, the successor is the more likely cause. Apart from that, a
 // transfer that the leader has rejected, or whose outcome is unknown, is not retried, because each attempt pauses writes.
 func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
+	if err := o.Level.RequireFloor(ctx); err != nil {
+		return err
+	}
+
 	var successor *members.Node // nil: any
 	if to != "" {
 		found, err := o.awaitNode(ctx, to)
@@ -129,7 +132,7 @@ func (o *Operator) depose(ctx context.Context, leader *members.Node, to cluster.
 	defer cancel()
 
 	view := o.Members.View()
-	demand := replica.Demand{Against: cluster.Suspicion{Leader: leader.Name(), Term: view.Term}, Successor: to}
+	demand := cluster.Demand{Against: cluster.Suspicion{Leader: leader.Name(), Term: view.Term}, Successor: to}
 	followers := slices.DeleteFunc(slices.Clone(view.Voters), func(n *members.Node) bool { return n == leader })
 	ask := func(ctx context.Context, n *members.Node) (struct{}, error) {
 		return struct{}{}, n.Replica.Depose(ctx, demand)
@@ -153,8 +156,7 @@ func (o *Operator) depose(ctx context.Context, leader *members.Node, to cluster.
 }
 
 // checkSuccessor returns an error if successor certainly cannot take over from leader. A nil successor stands for any
-// node. The front end checks this because leaders of older versions do not: they pause all writes while they wait for a
-// successor that does not respond.
+// node. The front end checks this itself, so that the operator gets the reason without a pause in writes.
 func checkSuccessor(ctx context.Context, successor *members.Node, leader *cluster.NodeStatus) error {
 	if successor == nil {
 		return nil

@@ -2,14 +2,9 @@
 //
 // The directory bundle is generated from frontend/console by make bundle, and the directory decoder by make decoder.
 // Their files are already compressed, and those with a hash in their name are all served under bundle/.
-//
-// console-0.7.0.zip has the files of the last version that served its modules one by one, under names without a hash.
-// During an upgrade, a page of that version gets each module from whichever front end answers. Modules of two versions
-// don't fit together, so those names keep their content, and the archive never changes.
 package assets
 
 import (
-	"archive/zip"
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
@@ -34,9 +29,6 @@ const (
 //go:embed bundle/*.gz decoder/*.gz
 var bundle embed.FS
 
-//go:embed console-0.7.0.zip
-var releasedArchive []byte
-
 // File is a file for browsers. Callers share its content, and must not change it.
 type File struct {
 	Type        string // media type
@@ -52,9 +44,7 @@ func Find(name string) (file *File, found bool) {
 	if name == Page {
 		return defaultPage(), true // the bundle has only its template
 	}
-	if file, found = bundled()[name]; !found {
-		file, found = released()[name]
-	}
+	file, found = bundled()[name]
 	return file, found
 }
 
@@ -82,15 +72,6 @@ var bundled = sync.OnceValue(func() map[string]*File {
 			name = "bundle/" + name
 		}
 		files[name] = file
-	}
-	return files
-})
-
-var released = sync.OnceValue(func() map[string]*File {
-	archive := must(zip.NewReader(bytes.NewReader(releasedArchive), int64(len(releasedArchive))))
-	files := map[string]*File{}
-	for _, entry := range archive.File {
-		files[entry.Name] = newPlainFile(mime.TypeByExtension(path.Ext(entry.Name)), must(fs.ReadFile(archive, entry.Name)))
 	}
 	return files
 })

@@ -12,7 +12,6 @@ import (
 	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
-	"dems/internal/peer/replica"
 	"dems/internal/stored/logfile"
 	"dems/quorum"
 )
@@ -26,17 +25,20 @@ type LogReader struct {
 	Workers *work.Group
 	Sources *hedge.Sources
 	// WrongRead is called for a node that has provided other entries than the majority; see judge.Judge.WrongRead.
-	WrongRead func(voter cluster.Incarnation, read replica.Read, evidence quorum.Evidence)
+	WrongRead func(voter cluster.Incarnation, read cluster.Read, evidence quorum.Evidence)
 
 	// turn selects the node that is asked first. The nodes take turns, so that the entries of each are compared.
 	turn atomic.Uint64
 }
 
-// Read returns the next entries after the index after, or the oldest ones if that is 0. If the log does not continue
+// ReadLog returns the next entries after the index after, or the oldest ones if that is 0. If the log does not continue
 // there, the result is an empty range at the newest entry. That entry's index is greater than after if the entries
 // were compacted, and less than after if the cluster was rolled back.
-func (l *LogReader) Read(ctx context.Context, after uint64) (*logfile.Confirmed, error) {
+func (l *LogReader) ReadLog(ctx context.Context, after uint64) (*logfile.Confirmed, error) {
 	view := l.Members.View()
+	if err := view.CheckVersions(); err != nil {
+		return nil, err
+	}
 	if !view.HasVoters() {
 		return nil, &dems.Error{Code: dems.Unavailable}
 	}
@@ -46,7 +48,7 @@ func (l *LogReader) Read(ctx context.Context, after uint64) (*logfile.Confirmed,
 	}
 
 	extents := newSurvey(view)
-	l.ask(ctx, extents, view.Voters, logfile.Request{After: after}, func() certainty { return extents.ofExtent(after) })
+	l.ask(ctx, extents, view.Voters, cluster.EntriesRequest{After: after}, func() certainty { return extents.ofExtent(after) })
 	if err := extents.checkMajority(); err != nil {
 		return nil, err
 	}
@@ -96,7 +98,7 @@ func (l *LogReader) continueAt(ctx context.Context, view *members.View, extents 
 
 	// The nodes that claim to have the entries disagree. If the node that could decide has compacted them, no retry would
 	// ever confirm them. That node may have been too slow for the first survey.
-	l.ask(ctx, extents, view.Voters, logfile.Request{After: after}, func() certainty { return usable })
+	l.ask(ctx, extents, view.Voters, cluster.EntriesRequest{After: after}, func() certainty { return usable })
 	lacking := extents.count(func(reply *logfile.Reply) bool { return reply.Compacted > after })
 	if lacking > 0 && newest > after {
 		return nothingAfter(newest), nil
@@ -108,7 +110,7 @@ func (l *LogReader) continueAt(ctx context.Context, view *members.View, extents 
 func (l *LogReader) fetchFromAny(ctx context.Context, view *members.View, extents *survey,
 	after uint64) (*logfile.Confirmed, error) {
 	_, newest := extents.extent()
-	request := logfile.Request{After: after, Last: max(newest, after+1)}
+	request := cluster.EntriesRequest{After: after, Last: max(newest, after+1)}
 	first := l.turn.Add(1) % uint64(len(view.Voters))
 
 	isUnsuitable := func(n *members.Node) bool {
@@ -137,7 +139,7 @@ func (l *LogReader) fetchFromAny(ctx context.Context, view *members.View, extent
 
 // fetch gets entries from provider, and their hash from the other voters.
 func (l *LogReader) fetch(ctx context.Context, view *members.View, provider *members.Node,
-	request logfile.Request) (*logfile.Confirmed, error) {
+	request cluster.EntriesRequest) (*logfile.Confirmed, error) {
 	limited, cancel := context.WithTimeout(ctx, ConfirmTimeout)
 	defer cancel()
 	provided, err := provider.Replica.Entries(limited, request)
@@ -155,14 +157,14 @@ func (l *LogReader) fetch(ctx context.Context, view *members.View, provider *mem
 	hashes := newSurvey(view)
 	hashes.replies[provider] = &provided
 	others := slices.DeleteFunc(slices.Clone(view.Voters), func(n *members.Node) bool { return n == provider })
-	onlyHash := logfile.Request{After: request.After, Last: provided.Last, OnlyHash: true}
+	onlyHash := cluster.EntriesRequest{After: request.After, Last: provided.Last, OnlyHash: true}
 	l.ask(ctx, hashes, others, onlyHash, func() certainty { return hashes.ofHash(agrees) })
 
 	agreeing := hashes.count(agrees)
 	right := hashes.agreed(func(reply *logfile.Reply) cluster.Digest { return reply.Hash })
 	isRight := func(reply *logfile.Reply) bool { return reply.Last == provided.Last && reply.Hash == right }
 	if provided.Hash != right && hashes.count(isRight) >= hashes.majority {
-		l.WrongRead(provider.Incarnation(), replica.Read{Kind: replica.EntriesRead, Entries: request},
+		l.WrongRead(provider.Incarnation(), cluster.Read{Kind: cluster.EntriesRead, Entries: request},
 			quorum.Evidence{Expected: "the majority's log entries", Answered: "other log entries"})
 	}
 

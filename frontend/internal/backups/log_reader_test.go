@@ -13,19 +13,20 @@ import (
 	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
-	"dems/internal/peer/replica"
 	"dems/internal/stored/logfile"
 	"dems/quorum"
 )
 
 // logNode has the entries after compacted, up to applied. A liar responds before the others.
 type logNode struct {
-	cluster.Replica
+	members.Client
 	compacted, applied uint64
 	lie                func(*logfile.Reply)
 	err                error
 	hangsOnEntries     bool // it reports only the extent and the hashes of its log
 }
+
+func (logNode) RoundTrip() (time.Duration, bool) { return 0, false }
 
 var errSilent = errors.New("silent")
 
@@ -38,7 +39,7 @@ func trueEntries(after, last uint64) logfile.Range {
 	return r
 }
 
-func (n logNode) Entries(ctx context.Context, request logfile.Request) (logfile.Reply, error) {
+func (n logNode) Entries(ctx context.Context, request cluster.EntriesRequest) (logfile.Reply, error) {
 	if n.err != nil && n.err != errSilent {
 		return logfile.Reply{}, n.err
 	}
@@ -66,7 +67,7 @@ func (f *fixedView) View() *members.View { return &f.view }
 
 type noLinger struct{}
 
-func (noLinger) Linger(read context.Context, _ *members.Node, _ replica.Read) (context.Context, func()) {
+func (noLinger) Linger(read context.Context, _ *members.Node, _ cluster.Read) (context.Context, func()) {
 	return read, func() {}
 }
 
@@ -82,7 +83,7 @@ func readerOf(t *testing.T, nodes ...logNode) *LogReader {
 	t.Cleanup(workers.Stop)
 	return &LogReader{
 		Members: voters, Workers: workers, Sources: &hedge.Sources{Workers: workers, Judge: noLinger{}},
-		WrongRead: func(cluster.Incarnation, replica.Read, quorum.Evidence) {},
+		WrongRead: func(cluster.Incarnation, cluster.Read, quorum.Evidence) {},
 	}
 }
 
@@ -107,7 +108,7 @@ func TestLogReaderDoesNotWaitForAFaultyNode(t *testing.T) {
 			reader := readerOf(t, correct, correct, test.faulty)
 			for range 3 { // each is asked first once
 				began := time.Now()
-				if _, err := reader.Read(t.Context(), test.asked); err != nil || time.Since(began) > test.within {
+				if _, err := reader.ReadLog(t.Context(), test.asked); err != nil || time.Since(began) > test.within {
 					t.Errorf("%s: %v after %v, want success within %v", name, err, time.Since(began), test.within)
 				}
 			}
@@ -115,11 +116,11 @@ func TestLogReaderDoesNotWaitForAFaultyNode(t *testing.T) {
 	}
 }
 
-// A correct node has the entries 6 to 20. If the log does not continue where the caller asks, Read returns an empty
+// A correct node has the entries 6 to 20. If the log does not continue where the caller asks, ReadLog returns an empty
 // range at the newest entry.
 func TestLogReader(t *testing.T) {
 	correct, compacted := logNode{compacted: 5, applied: 20}, logNode{compacted: 15, applied: 20}
-	silent, oldVersion := logNode{err: errSilent}, logNode{err: replica.ErrNoEntries}
+	silent := logNode{err: errSilent}
 	liar := func(lie func(*logfile.Reply)) logNode { return logNode{compacted: 5, applied: 20, lie: lie} }
 	alter := func(r *logfile.Reply) {
 		if !r.IsEmpty() {
@@ -143,8 +144,6 @@ func TestLogReader(t *testing.T) {
 		"nothing new":            {nodes: []logNode{correct, correct, silent}, asked: 20, after: 20, last: 20},
 		"one is silent":          {nodes: []logNode{correct, correct, silent}, asked: 10, after: 10, last: 20},
 		"most are silent":        {nodes: []logNode{correct, silent, silent}, asked: 10, code: dems.Unavailable},
-		"one is older":           {nodes: []logNode{correct, correct, oldVersion}, asked: 10, after: 10, last: 20},
-		"most are older":         {nodes: []logNode{correct, oldVersion, oldVersion}, asked: 10, code: dems.UpgradeRequired},
 		"one has compacted":      {nodes: []logNode{correct, compacted, correct}, asked: 10, after: 10, last: 20},
 		"most have compacted":    {nodes: []logNode{correct, compacted, compacted}, asked: 10, after: 20, last: 20},
 		"rolled back":            {nodes: []logNode{correct, correct, correct}, asked: 30, after: 20, last: 20},
@@ -187,7 +186,7 @@ func TestLogReader(t *testing.T) {
 			want := trueEntries(test.after, test.last)
 			want.Cluster = cluster.ID{7}
 			for range test.nodes { // each is asked first once
-				switch got, err := reader.Read(t.Context(), test.asked); {
+				switch got, err := reader.ReadLog(t.Context(), test.asked); {
 				case err != nil || test.code != dems.OK:
 					if dems.CodeOf(err) != test.code {
 						t.Errorf("%s: %v, want %v", name, err, test.code)

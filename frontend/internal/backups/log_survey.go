@@ -10,7 +10,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/peer/replica"
 	"dems/internal/stored/logfile"
 )
 
@@ -32,11 +31,10 @@ type survey struct {
 	majority int
 	replies  map[*members.Node]*logfile.Reply
 	failures []string
-	hasOlder bool // a voter runs a version that provides no entries
 }
 
 // ask sends request to nodes, and adds their replies to s. After each, it calls assess to learn whether to wait for more.
-func (l *LogReader) ask(ctx context.Context, s *survey, nodes []*members.Node, request logfile.Request,
+func (l *LogReader) ask(ctx context.Context, s *survey, nodes []*members.Node, request cluster.EntriesRequest,
 	assess func() certainty) {
 	ctx, cancel := context.WithTimeout(ctx, ConfirmTimeout)
 	defer cancel()
@@ -48,7 +46,6 @@ func (l *LogReader) ask(ctx context.Context, s *survey, nodes []*members.Node, r
 	for n, answer := range members.All(ctx, l.Workers, nodes, question) {
 		if answer.Err != nil {
 			s.failures = append(s.failures, fmt.Sprintf("%s: %v", n.Name(), answer.Err))
-			s.hasOlder = s.hasOlder || replica.Lacks(answer.Err)
 			continue
 		}
 
@@ -105,11 +102,8 @@ func newSurvey(view *members.View) *survey {
 
 // checkMajority returns an error unless a majority has replied.
 func (s *survey) checkMajority() error {
-	switch {
-	case len(s.replies) >= s.majority:
+	if len(s.replies) >= s.majority {
 		return nil
-	case s.hasOlder:
-		return dems.Errorf(dems.UpgradeRequired, "The nodes are too old to provide their log. Finish upgrading them.")
 	}
 	return dems.Errorf(dems.Unavailable, "Too few nodes provide their log (%s).", strings.Join(s.failures, "; "))
 }

@@ -18,7 +18,6 @@ import (
 	"dems/frontend/internal/work"
 	"dems/internal/feature"
 	"dems/internal/peer/confirm"
-	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 
@@ -33,18 +32,18 @@ const (
 	ConfirmTimeout = 3 * time.Second
 )
 
-// Backup describes a backup. It converts to frontend.Backup, which describes the fields.
+// Backup describes a backup.
 type Backup struct {
 	ID       cluster.BackupID
-	Node     cluster.NodeID
-	Agreeing int
-	Asked    int
+	Node     cluster.NodeID // the node that provides the backup
+	Agreeing int            // voters that report the same state at the same index, including Node
+	Asked    int            // voters that were asked
 }
 
 // Saver streams backups from the nodes to clients. All its exported fields are required.
 type Saver struct {
 	Members *members.Tracker
-	// LatestIndex returns a log index beyond every write that was acknowledged before the call.
+	// LatestIndex returns a log index that covers every write that was acknowledged before the call.
 	LatestIndex func(ctx context.Context) (uint64, error)
 	// StrikesOf returns how many wrong answers in a row an incarnation of a node has given.
 	StrikesOf func(id cluster.NodeID, incarnation uint64) int
@@ -54,9 +53,19 @@ type Saver struct {
 	last atomic.Pointer[members.Node] // the node that provided the last backup, even an incomplete one
 }
 
-// Save asks one node after another for a backup, as frontend.Cluster.Backup describes. It passes a backup on only if a
-// majority of the voters report that they had the same state at the same index.
-func (s *Saver) Save(ctx context.Context, withHistory bool, begin func(Backup) (io.Writer, error)) error {
+// Backup implements frontend.Core.Backup.
+func (s *Saver) Backup(ctx context.Context, begin func(Backup) (io.Writer, error)) error {
+	return s.save(ctx, true, begin)
+}
+
+// BackupState implements frontend.Core.BackupState.
+func (s *Saver) BackupState(ctx context.Context, begin func(Backup) (io.Writer, error)) error {
+	return s.save(ctx, false, begin)
+}
+
+// save asks one node after another for a backup. It passes a backup on only if a majority of the voters report that
+// they had the same state at the same index.
+func (s *Saver) save(ctx context.Context, withHistory bool, begin func(Backup) (io.Writer, error)) error {
 	ctx, cancel := s.Workers.Bind(ctx)
 	defer cancel()
 
@@ -159,9 +168,6 @@ func (a *backupAttempt) run(ctx context.Context) error {
 		defer slow.Reset(PartTimeout)
 		return a.take(ctx, part)
 	})
-	if replica.Lacks(err) && !a.begun {
-		return errors.New("it cannot provide a backup without the history")
-	}
 	if err != nil && errors.Is(context.Cause(ctx), errSlow) {
 		return errSlow
 	}

@@ -9,7 +9,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/feature"
 	"dems/internal/stored/bookmark"
 )
 
@@ -24,7 +23,7 @@ const (
 	unfilteredAtOnce = 16
 )
 
-// Changes implements frontend.Feed.Changes.
+// Changes implements frontend.Core.Changes.
 func (f *Follower) Changes(ctx context.Context, query Query) (Page, error) {
 	deadline := time.Now().Add(query.Wait)
 	id, err := f.clusterID(ctx)
@@ -116,18 +115,17 @@ func (f *Follower) restoredAfter(ctx context.Context, floor dems.Position) (dems
 	return dems.Position{Index: origin.Index + 1}, nil
 }
 
-// clusterID returns the ID of the cluster, or UpgradeRequired at level 1.
+// clusterID waits until the cluster has reached the floor, and returns its ID.
 func (f *Follower) clusterID(ctx context.Context) (cluster.ID, error) {
-	if id := f.members.View().Configuration.Topology.Cluster; !id.IsZero() {
-		return id, nil
+	if err := f.level.RequireFloor(ctx); err != nil {
+		return cluster.ID{}, err
+	}
+	if topology := &f.members.View().Configuration.Topology; topology.HasID() {
+		return topology.Cluster, nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	if err := f.require(ctx, feature.History); err != nil {
-		return cluster.ID{}, err
-	}
-
 	// A restored cluster has no ID until its first leader has chosen one.
 	view, ok := f.members.Await(ctx, func(v *members.View) bool { return v.Configuration.Topology.HasID() })
 	if !ok {

@@ -31,7 +31,7 @@ func drawFollower(t *rapid.T) (f *Follower, all []dems.Change) {
 	for number, count := range counts {
 		first := len(all)
 		for range count {
-			history.end = dems.Position{Index: uint64(1 + len(all)/3), Place: uint32(len(all) % 3)} // three changes per log entry
+			history.end = dems.Position{Index: uint64(1 + len(all)/3), Offset: uint32(len(all) % 3)} // three changes per log entry
 			all = append(all, dems.Change{ID: history.end})
 			// Every 100th is a conference, the rest are seminars.
 			all[len(all)-1].Event.Type = dems.EventTypes[min(len(all)%100, 1)]

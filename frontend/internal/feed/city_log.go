@@ -10,7 +10,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/feature"
 	"dems/quorum"
 )
 
@@ -27,13 +26,12 @@ const (
 
 // CityLog returns a page of the log of city, starting at record number first.
 //
-// At feature level 1, the nodes store the log's records as text. From level 2, the front end renders new records from
-// the history, and they follow the stored ones. If the record with the number first was trimmed or lost, the page
-// begins with the next one that exists.
+// The front end renders the records from the history. They follow those that the nodes stored as text while the cluster
+// was at feature level 1. If the record with the number first was trimmed or lost, the page begins with the next one
+// that exists.
 func (f *Follower) CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error) {
-	if !feature.Has(f.members.View().Level(), feature.History) {
-		page, _, err := f.storedRecords(ctx, city, first)
-		return page, err
+	if err := f.level.RequireFloor(ctx); err != nil {
+		return cluster.CityLogPage{}, err
 	}
 
 	history, err := f.fresh(ctx)
@@ -210,7 +208,7 @@ func (f *Follower) storedRecords(
 	lost = having == 0 && lacking >= view.Majority()
 	switch {
 	case settled:
-	case !view.HasVoters() || len(pages) < view.Majority():
+	case len(pages) < view.Majority():
 		err = dems.Errorf(dems.Unavailable, "A majority of the nodes could not be reached. Try again later.")
 		return cluster.CityLogPage{}, lost, err
 	case len(confirmed.Records) == 0 && confirmed.Total > first:

@@ -15,7 +15,6 @@ import (
 	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/judge"
 	"dems/frontend/internal/members"
-	"dems/internal/peer/replica"
 	"dems/internal/program/crash"
 	"dems/internal/stored/bookmark"
 	"dems/quorum"
@@ -39,7 +38,7 @@ var (
 	errOtherVoters = errors.New("the voters have changed")
 )
 
-// Export implements frontend.Feed.Export. All voters compute the export of the same state, and send only the digests of
+// Export implements frontend.Core.Export. All voters compute the export of the same state, and send only the digests of
 // its parts. Once a majority agrees, each part is fetched from one node, and checked against its digest.
 func (f *Follower) Export(ctx context.Context, city dems.City, begin func(Export) (io.Writer, error)) error {
 	ctx, cancel := f.workers.Bind(ctx)
@@ -173,7 +172,7 @@ func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers cha
 	defer once.Do(func() { answers <- nil })
 
 	sent := time.Now()
-	request, cancel := r.follower.judge.Linger(ctx, n, replica.Read{Kind: replica.ExportRead})
+	request, cancel := r.follower.judge.Linger(ctx, n, cluster.Read{Kind: cluster.ExportRead})
 	defer cancel()
 	slow := time.AfterFunc(exportStepTimeout, cancel)
 	defer slow.Stop()

@@ -9,7 +9,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/hedge"
-	"dems/internal/peer/replica"
 	"dems/internal/program/crash"
 )
 
@@ -85,7 +84,7 @@ func (p *exportPlanner) plan(ctx context.Context) (*exportRun, error) {
 
 	run := &exportRun{
 		follower: f, cluster: p.cluster, view: f.members.View(),
-		sources: hedge.Sources{Workers: f.workers, Judge: f.judge, Kind: replica.ExportRead},
+		sources: hedge.Sources{Workers: f.workers, Judge: f.judge, Kind: cluster.ExportRead},
 	}
 	newest := f.minIndex(run.view)
 	run.request = cluster.ExportRequest{Ticket: rand.Uint64(), City: p.city, MinIndex: newest, Index: newest + firstLead}

@@ -14,8 +14,6 @@ import (
 	"dems/frontend/internal/judge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
-	"dems/internal/feature"
-	"dems/internal/peer/replica"
 	"dems/internal/program/crash"
 	"dems/internal/wait"
 	"dems/quorum"
@@ -47,7 +45,7 @@ type Follower struct {
 	workers      *work.Group
 	logger       *slog.Logger
 	acknowledged *members.Acknowledged
-	require      Require
+	level        *members.LevelGate
 	segments     *segmentCache
 	known        atomic.Pointer[knownHistory] // never nil; the result of the last refresh that succeeded
 	lastRound    *knownHistory                // the result of the last round, even of a failed refresh; belongs to Run
@@ -66,17 +64,13 @@ type refresh struct {
 	callers atomic.Int64 // how many calls of fresh have joined it
 }
 
-// Require returns UpgradeRequired if the cluster's feature level is too low for needed, or another error if no majority
-// confirms the level.
-type Require func(ctx context.Context, needed feature.Feature) error
-
 // NewFollower returns a follower that knows no history yet. Consumers wait until Run is called.
 func NewFollower(
-	tracker *members.Tracker, answers Judge, acknowledged *members.Acknowledged, require Require,
+	tracker *members.Tracker, level *members.LevelGate, answers Judge, acknowledged *members.Acknowledged,
 	group *work.Group, logger *slog.Logger,
 ) *Follower {
 	f := &Follower{
-		members: tracker, judge: answers, workers: group, logger: logger, acknowledged: acknowledged, require: require,
+		members: tracker, judge: answers, workers: group, logger: logger, acknowledged: acknowledged, level: level,
 		segments: newSegmentCache(tracker, answers, group, logger), wanted: wait.NewSignal(), urgent: wait.NewSignal(),
 	}
 	f.lastRound = new(knownHistory)
@@ -282,7 +276,7 @@ func (f *Follower) askVoters(
 ) <-chan *cluster.HistoryReply {
 	ask := func(_ context.Context, n *members.Node) (cluster.HistoryReply, error) {
 		sent := time.Now()
-		read := replica.Read{Kind: replica.HistoryRead, Known: request.Known}
+		read := cluster.Read{Kind: cluster.HistoryRead, Known: request.Known}
 		lingering, cancel := f.judge.Linger(ctx, n, read)
 		defer cancel()
 

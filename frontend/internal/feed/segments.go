@@ -14,7 +14,6 @@ import (
 	"dems/frontend/internal/hedge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
-	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/internal/program/crash"
 	"dems/internal/stored/segment"
@@ -149,7 +148,7 @@ func bytesOf[T any](list []T) int { return cap(list) * int(unsafe.Sizeof(list[0]
 func newSegmentCache(tracker *members.Tracker, answers Judge, group *work.Group, logger *slog.Logger) *segmentCache {
 	return &segmentCache{
 		members: tracker, judge: answers, workers: group, logger: logger, loads: make(chan struct{}, maxSegmentLoads),
-		sources: hedge.Sources{Workers: group, Judge: answers, Kind: replica.SegmentRead},
+		sources: hedge.Sources{Workers: group, Judge: answers, Kind: cluster.SegmentRead},
 		held:    map[uint64]*cachedSegment{}, mentions: map[cluster.Digest]*mentions{},
 		pools: [...]segmentPool{visited: {maxBytes: visitedBytes}, streamed: {maxBytes: streamedBytes}},
 	}
@@ -355,7 +354,7 @@ func (c *segmentCache) ask(ctx context.Context, n *members.Node, described *clus
 	if err != nil {
 		c.incorrect.Of(n.Name()).Occur(c.logger, slog.LevelWarn, "a node returned an incorrect history segment",
 			"node", n.Name(), "segment", described.Number, "error", err)
-		c.judge.WrongRead(n.Incarnation(), replica.Read{Kind: replica.SegmentRead, Segment: *described}, otherThan("segment"))
+		c.judge.WrongRead(n.Incarnation(), cluster.Read{Kind: cluster.SegmentRead, Segment: *described}, otherThan("segment"))
 	}
 	return facts, err
 }

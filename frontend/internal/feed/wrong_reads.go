@@ -6,15 +6,14 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 
 // Judge counts the nodes' wrong reads. judge.Judge implements it, and documents the methods.
 type Judge interface {
-	WrongRead(voter cluster.Incarnation, read replica.Read, evidence quorum.Evidence)
-	MissedRead(voter cluster.Incarnation, read replica.Read)
-	Linger(ctx context.Context, n *members.Node, read replica.Read) (request context.Context, cancel func())
+	WrongRead(voter cluster.Incarnation, read cluster.Read, evidence quorum.Evidence)
+	MissedRead(voter cluster.Incarnation, read cluster.Read)
+	Linger(ctx context.Context, n *members.Node, read cluster.Read) (request context.Context, cancel func())
 }
 
 // otherThan returns the evidence of a wrong read of what, such as "export".
@@ -36,7 +35,7 @@ func (f *Follower) judgeHistories(
 	}
 	for _, reply := range replies {
 		if replies.Contradict(reply, majority) {
-			read := replica.Read{Kind: replica.HistoryRead, Known: request.Known}
+			read := cluster.Read{Kind: cluster.HistoryRead, Known: request.Known}
 			f.judge.WrongRead(voterOf(reply.Witness), read, otherThan("history"))
 		}
 	}
@@ -48,7 +47,7 @@ func (r *exportRun) judge(got *voterSummary, right *cluster.ExportSummary) {
 		return
 	}
 
-	read := replica.Read{Kind: replica.ExportRead, Export: cluster.ExportRequest{City: r.request.City}}
+	read := cluster.Read{Kind: cluster.ExportRead, Export: cluster.ExportRequest{City: r.request.City}}
 	wrongPart, hasWrongPart := r.wrongParts.Load(got.voter.Node)
 	switch {
 	case got.hasMissed || got.hasTimedOut:

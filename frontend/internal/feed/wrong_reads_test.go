@@ -5,7 +5,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 )
 
 // missCounter is a Judge that expects only missed reads.
@@ -14,7 +13,7 @@ type missCounter struct {
 	missed int
 }
 
-func (m *missCounter) MissedRead(cluster.Incarnation, replica.Read) { m.missed++ }
+func (m *missCounter) MissedRead(cluster.Incarnation, cluster.Read) { m.missed++ }
 
 // Missed reads are throttled, so a correct node that often exports another state causes few checks.
 func TestExportOfAnotherPositionIsAMissedRead(t *testing.T) {

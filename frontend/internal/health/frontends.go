@@ -8,8 +8,6 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/feature"
-	"dems/internal/peer/replica"
 	"dems/internal/program/safetext"
 	"dems/internal/trouble"
 	"dems/internal/wait"
@@ -61,7 +59,7 @@ func (c *Checker) post(ctx context.Context, view *members.View) (boards []board)
 	for _, voter := range view.Incarnations { // the other front ends may not have sent the reads that it gets wrong
 		own.Problems = append(own.Problems, c.ReadProblems(voter)...)
 	}
-	own.Problems = problemsToPost(own.Problems, view.Configuration.Topology.Level)
+	own.Problems = trouble.MostUrgent(own.Problems, cluster.MaxBulletinProblems)
 	post := func(ctx context.Context, n *members.Node) ([]cluster.Bulletin, error) {
 		ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
 		defer cancel()
@@ -69,21 +67,12 @@ func (c *Checker) post(ctx context.Context, view *members.View) (boards []board)
 	}
 
 	for n, got := range members.All(ctx, c.Workers, view.Distinct(), post) {
-		// Errors are ignored: a node that is down is reported elsewhere, and older versions do not support bulletins.
+		// Errors are ignored, because a node that is down is reported elsewhere.
 		if got.Err == nil && slices.Contains(view.Voters, n) {
 			boards = append(boards, newestOfEach(got.Value))
 		}
 	}
 	return boards
-}
-
-// problemsToPost returns those of problems that the other front ends of a cluster at level get to see.
-func problemsToPost(problems []cluster.Problem, level cluster.Level) []cluster.Problem {
-	if !feature.Has(level, feature.VisitorNotices) {
-		// An older front end may still run, and would raise the alarm for a code that it doesn't know.
-		problems = slices.DeleteFunc(problems, func(p cluster.Problem) bool { return p.Code == cluster.VisitorsLimited })
-	}
-	return trouble.MostUrgent(problems, replica.MaxBulletinProblems)
 }
 
 // confirmed returns the bulletins that a majority of the voters has, each with the lowest age that a majority confirms.
@@ -142,8 +131,8 @@ func cutOffFrontEnds(boards []board, known []cluster.Bulletin) (all []cluster.Bu
 // remember returns the newest bulletin of each front end in heard. It adds the permanent front ends that are only in
 // known, the result of the previous call, and increases their ages by elapsed.
 //
-// A permanent front end is one that is expected to keep running. New nodes have never heard from one that is down, and
-// nodes older than 0.9.0 forget it when they restart. It must still be reported.
+// A permanent front end is one that is expected to keep running. New nodes have never heard from one that is down.
+// It must still be reported.
 //
 // Neither this list nor those of the nodes are replicated. A front end that is down is therefore forgotten after all,
 // once most nodes have been replaced and all other front ends have restarted.
@@ -178,7 +167,7 @@ func (c *Checker) ownBulletin() (own cluster.Bulletin, ofCluster []cluster.Probl
 	cannotWrite := c.writeProblems()
 	own.Problems = slices.Concat(cannotWrite, c.rollbackProblems(), own.Problems)
 
-	if observe := c.Observer.Load(); observe != nil {
+	if observe := c.observer.Load(); observe != nil {
 		for _, problem := range (*observe)(cannotWrite == nil) {
 			if problem.Code == cluster.RepeatedOutages { // not posted, because each front end observes them itself
 				ofCluster = append(ofCluster, problem)

@@ -142,14 +142,3 @@ func TestOneNodeCannotFalsifyFrontEnds(t *testing.T) {
 		}
 	}
 }
-
-// Below level 9, a front end may still run that does not know the code VisitorsLimited, and would raise the alarm for
-// it.
-func TestOlderFrontEndsDoNotHearOfLimitedVisitors(t *testing.T) {
-	for level, want := range map[cluster.Level]bool{cluster.Level8: false, cluster.Level9: true} {
-		posted := cluster.NewProblems(problemsToPost([]cluster.Problem{{Code: cluster.VisitorsLimited}, {Code: cluster.CannotWrite}}, level)...)
-		if posted.Has(cluster.VisitorsLimited) != want || !posted.Has(cluster.CannotWrite) {
-			t.Errorf("at level %d, the bulletin has %q", level, posted)
-		}
-	}
-}

@@ -47,7 +47,7 @@ func (m healthMetrics) Collect(to chan<- prometheus.Metric) {
 	}
 
 	ctx := context.Background() // every request to a node has its own timeout
-	status, voters := m.checker.Status(ctx)
+	status, voters := m.checker.survey(ctx)
 	for _, node := range status.Nodes {
 		if node.ID == "" {
 			continue

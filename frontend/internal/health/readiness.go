@@ -23,11 +23,11 @@ const (
 	ProbeWait = time.Second
 )
 
-// Check is one check of /readyz. It converts to frontend.Check, which describes the fields.
+// Check is one check of /readyz.
 type Check struct {
 	Name    string
-	Err     error
-	Warning string
+	Err     error  // nil: passed
+	Warning string // what is wrong although the check has passed; "" if nothing is
 }
 
 // Checks returns the checks of /readyz.
@@ -35,7 +35,7 @@ type Check struct {
 // A convicted voter that responds counts as available, because the others outvote it, and the service continues. The
 // problems of individual nodes are only warnings.
 func (c *Checker) Checks(ctx context.Context) []Check {
-	status, ready := c.Status(ctx)
+	status, ready := c.survey(ctx)
 	checks := c.readiness(ctx, ready)
 
 	unknown := 0
@@ -90,6 +90,9 @@ func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 		check("revocations", c.KnowsRevocations(),
 			"no majority has reported yet which tokens are revoked"),
 	}
+	if outdated := c.Outdated(); outdated != nil {
+		checks = append(checks, check("level", false, outdated.Detail))
+	}
 
 	// If an earlier check fails, this one may pass only because no write was tried. It then gets a warning, so that it
 	// does not suggest that writes work.
@@ -130,7 +133,7 @@ type probe struct {
 // cannot write yet. A load balancer sends no writes to a front end that is not ready, so without probes it would never
 // become ready again.
 //
-// A probe is really a read that goes through the log. It takes the whole path of a write, on nodes of every version,
+// A probe is really a read that goes through the log. It takes the whole path of a write,
 // but changes no event and no city log. The votes on it do not affect any node's strikes.
 func (c *Checker) startProbe() *probe {
 	cities := c.Cities()

@@ -17,17 +17,18 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
-	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/internal/trouble"
 	"dems/quorum"
 )
 
-// Checker assesses the health of the nodes and the front ends. Bulletin, Notes and Observer are optional, and all other
+// Checker assesses the health of the nodes and the front ends. Bulletin and Notes are optional, and all other
 // exported fields are required.
 type Checker struct {
 	Members *members.Tracker
 	Writes  Prober
+	// Outdated returns why the nodes are too old for this front end or below the floor, or nil.
+	Outdated func() *dems.Error
 	// StrikesOf returns how many wrong answers in a row an incarnation of a node has given.
 	StrikesOf func(id cluster.NodeID, incarnation uint64) int
 	// ReadProblems returns the problems that follow from the wrong reads of a voter.
@@ -46,8 +47,8 @@ type Checker struct {
 
 	// CannotWrite logs the outages of this front end. Its Grace should outlast an election.
 	CannotWrite condition.Condition
-	// Observer returns additional problems for the status; see frontend.Core.Observe.
-	Observer atomic.Pointer[func(canWrite bool) []cluster.Problem]
+
+	observer atomic.Pointer[func(canWrite bool) []cluster.Problem] // see Observe
 
 	heard           atomic.Pointer[[]cluster.Bulletin] // the bulletins of the other front ends
 	probe           atomic.Pointer[probe]              // the probe in progress, or nil
@@ -66,8 +67,22 @@ type Prober interface {
 	Probe(ctx context.Context, command dems.Command) error
 }
 
-// Status asks all nodes for their status. It also returns how many voters answer and are ready.
-func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int) {
+// Observe implements frontend.Core.Observe.
+func (c *Checker) Observe(observer func(canWrite bool) []cluster.Problem) {
+	c.observer.Store(&observer)
+}
+
+// Status implements frontend.Core.Status.
+func (c *Checker) Status(ctx context.Context) cluster.Status {
+	status, _ := c.survey(ctx)
+	if c.Notes != nil {
+		status.Notes = c.Notes()
+	}
+	return status
+}
+
+// survey asks all nodes for their status. It also returns how many voters answer and are ready.
+func (c *Checker) survey(ctx context.Context) (status cluster.Status, ready int) {
 	var deposals quorum.Deposals
 	var consulting sync.WaitGroup
 	consulting.Go(func() { deposals = c.askForDeposals(ctx) })
@@ -130,7 +145,7 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		status.Leader = view.Leader.Name()
 	}
 	if view.HasVoters() {
-		status.Level = max(view.Configuration.Topology.Level, cluster.Level1)
+		status.Level = view.Level()
 		shared = append(shared, clusterProblems(status.Nodes).All()...)
 		ready = view.Configuration.Ready(peers)
 	}
@@ -189,6 +204,11 @@ func whyNoAnswer(err error, hasLeader bool) cluster.Problem {
 			invalid.Cert.NotAfter.UTC().Format(time.RFC3339))
 	}
 
+	if errors.Is(err, cluster.ErrTooOld) {
+		return cluster.Problemf(cluster.Unreachable, "It runs a version that is too old for feature level %d. To upgrade, %s.",
+			cluster.Floor, cluster.TooOldAdvice)
+	}
+
 	if cause := certificateFailure(err); cause != "" {
 		return cluster.Problemf(cluster.Unreachable, "%s: %s. Check the clocks, and that both have the same ca.crt and a "+
 			"valid certificate from that CA in --pki-dir.", trouble.CertificateError, cause)
@@ -216,7 +236,7 @@ func certificateFailure(err error) string {
 	if _, isUnverified := errors.AsType[*tls.CertificateVerificationError](err); isUnverified {
 		return "the node's certificate is not valid yet, or belongs to another server"
 	}
-	if rejection, isRejected := errors.AsType[*replica.CertificateRejection](err); isRejected {
+	if rejection, isRejected := errors.AsType[*cluster.CertificateRejection](err); isRejected {
 		return fmt.Sprintf("the node rejects this front end's certificate (%.200q)", rejection.Reason)
 	}
 	return ""
@@ -228,14 +248,11 @@ func (c *Checker) nodeView(
 ) cluster.NodeView {
 	last := &peer.Status
 	strikes := c.StrikesOf(peer.ID, last.Incarnation)
-	site, maxLevel := v.Configuration.Topology.Site(peer.ID), last.MaxLevel
-	if last.ID != "" {
-		maxLevel = max(maxLevel, cluster.Level1)
-	}
+	site := v.Configuration.Topology.Site(peer.ID)
 
 	health.Problems = append(health.Problems, c.ReadProblems(n.Incarnation())...)
 	return cluster.NodeView{
-		MaxLevel: maxLevel, Address: cmp.Or(site.Address, n.Address), Phase: site.Phase,
+		MaxLevel: last.MaxLevel, Address: cmp.Or(site.Address, n.Address), Phase: site.Phase,
 		ID: peer.ID, Incarnation: last.Incarnation, Suffrage: v.Suffrage(n), Applied: last.Applied,
 		Digest: last.Digest, Strikes: strikes, Problems: cluster.NewProblems(health.Problems...),
 		State: cluster.StateOf(health.Carries, v.Configuration.Condition(v.Peers(), peer.ID), strikes),

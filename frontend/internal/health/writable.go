@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/peer/replica"
 )
 
 // successMemory is how long a successful write counts as evidence that writes work.
@@ -40,10 +40,12 @@ func (c *Checker) obstacle(view *members.View) string {
 	// These conditions count only if a majority reports them, so that no single node can cause the problem or hide it.
 	followsLeader := func(status *cluster.NodeStatus) bool { return view.HasLeader() && view.Leader.Is(status.Leader) }
 	isFarBehind := func(status *cluster.NodeStatus) bool {
-		return !status.Time.IsZero() && time.Since(status.Time) > replica.MaxAhead // old versions report no time
+		return time.Since(status.Time) > cluster.MaxAhead
 	}
 
-	switch {
+	switch outdated := c.Outdated(); {
+	case outdated != nil:
+		return "the cluster has to be upgraded. " + strings.TrimSuffix(outdated.Detail, ".")
 	case !view.HasVoters():
 		return "it has not reached a majority of the nodes yet"
 	case trustsPolls && ready < view.Majority():
@@ -51,7 +53,7 @@ func (c *Checker) obstacle(view *members.View) string {
 	case trustsPolls && !view.MostReport(followsLeader):
 		return "the nodes have no leader. If this lasts, check the network between them, and their disks"
 	case view.MostReport(isFarBehind):
-		return fmt.Sprintf("its clock is more than %.0f minutes ahead of the nodes' clocks. Set the clocks", replica.MaxAhead.Minutes())
+		return fmt.Sprintf("its clock is more than %.0f minutes ahead of the nodes' clocks. Set the clocks", cluster.MaxAhead.Minutes())
 	case c.Writes.Session() == 0:
 		return "the nodes have not opened a session for it yet"
 	case c.Cities() == nil || !c.KnowsRevocations():

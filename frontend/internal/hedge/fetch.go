@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dems/cluster"
 	"dems/frontend/internal/judge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
-	"dems/internal/peer/replica"
 )
 
 // A node gets twice the usual time of a fetch plus minPatience, but at most maxPatience. Then the next is asked, too.
@@ -32,7 +32,7 @@ var (
 
 // Judge keeps late requests open. judge.Judge implements it, and documents the method.
 type Judge interface {
-	Linger(ctx context.Context, n *members.Node, read replica.Read) (request context.Context, cancel func())
+	Linger(ctx context.Context, n *members.Node, read cluster.Read) (request context.Context, cancel func())
 }
 
 // Sources remembers how earlier fetches of one kind of data went. Its exported fields are required. It is safe for
@@ -40,7 +40,7 @@ type Judge interface {
 type Sources struct {
 	Workers *work.Group
 	Judge   Judge
-	Kind    replica.ReadKind
+	Kind    cluster.ReadKind
 
 	last atomic.Pointer[members.Node] // the node that served the last successful fetch
 	took atomic.Int64                 // how long that node took, as a time.Duration
@@ -145,7 +145,7 @@ func ask[T any](
 	s.requests.Add(1)
 	isStarted := s.Workers.Start(func(context.Context) {
 		defer s.requests.Done()
-		request, cancel := s.Judge.Linger(ctx, n, replica.Read{Kind: s.Kind})
+		request, cancel := s.Judge.Linger(ctx, n, cluster.Read{Kind: s.Kind})
 		defer cancel()
 
 		began := time.Now()

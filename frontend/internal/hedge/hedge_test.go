@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dems/cluster"
 	"dems/frontend/internal/judge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
@@ -165,9 +164,13 @@ func newSources(t *testing.T, addresses ...string) (sources *Sources, nodes []*m
 	workers.Open()
 	t.Cleanup(workers.Stop)
 
-	var anyReplica struct{ cluster.Replica }
 	for _, address := range addresses {
-		nodes = append(nodes, members.NewNode(address, anyReplica))
+		nodes = append(nodes, members.NewNode(address, unmeasured{}))
 	}
 	return &Sources{Workers: workers, Judge: judge.New(nil, workers, nil, nil)}, nodes
 }
+
+// unmeasured is a connection whose round-trip time is unknown.
+type unmeasured struct{ members.Client }
+
+func (unmeasured) RoundTrip() (time.Duration, bool) { return 0, false }

@@ -14,7 +14,6 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
-	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/quorum"
 )
@@ -35,7 +34,7 @@ type Judge struct {
 	queues   resultQueues
 	warnings condition.Set[cluster.Incarnation] // limits the log lines about each wrong node
 
-	hints        members.Queues[replica.Hint]
+	hints        members.Queues[cluster.Hint]
 	late         lateRequests
 	missedReads  missedReads
 	readProblems readProblems
@@ -70,9 +69,9 @@ func New(tracker *members.Tracker, group *work.Group, counts *metrics.Set, logge
 		late:         lateRequests{open: map[kindOfRead]int{}},
 		readProblems: readProblems{voters: map[cluster.Incarnation]wrongReads{}},
 	}
-	j.hints = members.Queues[replica.Hint]{
+	j.hints = members.Queues[cluster.Hint]{
 		Workers: group, Limit: hintLimit, Send: j.sendHints,
-		Next: func(waiting []replica.Hint) (request, rest []replica.Hint) { return waiting, nil },
+		Next: func(waiting []cluster.Hint) (request, rest []cluster.Hint) { return waiting, nil },
 	}
 	return j
 }

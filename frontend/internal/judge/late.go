@@ -5,8 +5,8 @@ import (
 	"errors"
 	"sync"
 
+	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 )
 
@@ -22,7 +22,7 @@ var ErrDecided = errors.New("a majority has decided the read")
 // never be compared. Only the fields of read that identify its kind are needed.
 //
 // The caller must call cancel when the request is over.
-func (j *Judge) Linger(ctx context.Context, n *members.Node, read replica.Read) (request context.Context, cancel func()) {
+func (j *Judge) Linger(ctx context.Context, n *members.Node, read cluster.Read) (request context.Context, cancel func()) {
 	kind := kindOf(n.Name(), &read)
 	request, end := j.workers.Bind(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {

@@ -7,7 +7,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 
@@ -26,7 +25,7 @@ const (
 
 // MissedRead notes that voter was too late for its result of read to be compared. That is no strike. But after
 // quorum.WrongReads missed or wrong reads of one kind, the nodes have enough hints to check the voter.
-func (j *Judge) MissedRead(voter cluster.Incarnation, read replica.Read) {
+func (j *Judge) MissedRead(voter cluster.Incarnation, read cluster.Read) {
 	j.countSuspicious(voter, read, true)
 }
 
@@ -36,7 +35,7 @@ func HasTimedOut(n *members.Node, sent time.Time) bool {
 	return time.Since(sent) >= members.NodeTimeout && n.Peer().Answers
 }
 
-func (j *Judge) countSuspicious(voter cluster.Incarnation, read replica.Read, isMissed bool) {
+func (j *Judge) countSuspicious(voter cluster.Incarnation, read cluster.Read, isMissed bool) {
 	for range j.missedReads.count(voter, &read, isMissed, time.Now()) {
 		j.Hint(voter, read)
 	}
@@ -52,13 +51,13 @@ type missedReads struct {
 // don't keep a rare one from being checked.
 type kindOfRead struct {
 	node    cluster.NodeID
-	call    replica.ReadKind
+	call    cluster.ReadKind
 	query   cluster.QueryKind
 	op      dems.Op
 	subject dems.BrowseSubject
 }
 
-func kindOf(node cluster.NodeID, read *replica.Read) kindOfRead {
+func kindOf(node cluster.NodeID, read *cluster.Read) kindOfRead {
 	return kindOfRead{node: node, call: read.Kind, query: read.Query.Kind, op: read.Query.Command.Op, subject: read.Query.Browse.Subject}
 }
 
@@ -71,7 +70,7 @@ type missCount struct {
 
 // count counts a read that was missed, or else wrong. It returns how many hints are due. That doesn't include those for
 // wrong reads, which are sent immediately.
-func (m *missedReads) count(voter cluster.Incarnation, read *replica.Read, isMissed bool, now time.Time) (hints int) {
+func (m *missedReads) count(voter cluster.Incarnation, read *cluster.Read, isMissed bool, now time.Time) (hints int) {
 	kind := kindOf(voter.Node, read)
 
 	m.mu.Lock()
@@ -93,7 +92,7 @@ func (m *missedReads) count(voter cluster.Incarnation, read *replica.Read, isMis
 	if c.missed+c.wrong == quorum.WrongReads {
 		hints = c.missed
 		pause := min(max(2*c.pause, firstMissPause), lastMissPause)
-		if read.Kind == replica.ExportRead {
+		if read.Kind == cluster.ExportRead {
 			pause = exportMissPause
 		}
 		c = missCount{incarnation: voter.Number, pause: pause, pauseEnds: now.Add(pause)}

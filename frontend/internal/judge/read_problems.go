@@ -9,7 +9,6 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -95,7 +94,7 @@ func (p *readProblems) prune(voters quorum.Voters) (areRecent bool) {
 	return areRecent
 }
 
-// askPrograms returns the programs of the voters that respond. One that is too old to say has the zero Program.
+// askPrograms returns the programs of the voters that respond.
 func (j *Judge) askPrograms(ctx context.Context, view *members.View) map[cluster.NodeID]cluster.Program {
 	ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
 	defer cancel()
@@ -103,7 +102,7 @@ func (j *Judge) askPrograms(ctx context.Context, view *members.View) map[cluster
 	programs := map[cluster.NodeID]cluster.Program{}
 	programOf := func(ctx context.Context, n *members.Node) (cluster.Program, error) { return n.Replica.Program(ctx) }
 	for n, got := range members.All(ctx, j.workers, view.Voters, programOf) {
-		if got.Err == nil || replica.Lacks(got.Err) {
+		if got.Err == nil {
 			programs[n.Name()] = got.Value
 		}
 	}
@@ -137,8 +136,5 @@ func (p *readProblems) compare(voters quorum.Voters, programs map[cluster.NodeID
 }
 
 func describeProgram(program cluster.Program) string {
-	if program == (cluster.Program{}) {
-		return "an older version"
-	}
 	return fmt.Sprintf("another version (DEMS %.40s, built with %.40s)", program.Version, program.Go)
 }

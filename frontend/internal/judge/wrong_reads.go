@@ -7,7 +7,6 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -20,7 +19,7 @@ const (
 )
 
 // WrongRead counts a strike because voter has returned a wrong result for read, and sends the nodes a hint.
-func (j *Judge) WrongRead(voter cluster.Incarnation, read replica.Read, evidence quorum.Evidence) {
+func (j *Judge) WrongRead(voter cluster.Incarnation, read cluster.Read, evidence quorum.Evidence) {
 	if !j.members.View().Incarnations.Counts(voter.Node, voter.Number) { // it has been replaced meanwhile
 		return
 	}
@@ -33,20 +32,20 @@ func (j *Judge) WrongRead(voter cluster.Incarnation, read replica.Read, evidence
 // WrongAnswer is WrongRead for a query, for which voter has returned answered, and the majority expected.
 func (j *Judge) WrongAnswer(voter cluster.Incarnation, query *cluster.Query, expected, answered cluster.Answer) {
 	evidence := quorum.Evidence{Expected: describeAnswer(query, expected), Answered: describeAnswer(query, answered)}
-	j.WrongRead(voter, replica.Read{Kind: replica.QueryRead, Query: *query}, evidence)
+	j.WrongRead(voter, cluster.Read{Kind: cluster.QueryRead, Query: *query}, evidence)
 }
 
 // Hint tells the other voters that the result of suspect for read may have been wrong. It counts no strike, and does
 // not wait.
-func (j *Judge) Hint(suspect cluster.Incarnation, read replica.Read) {
+func (j *Judge) Hint(suspect cluster.Incarnation, read cluster.Read) {
 	for _, n := range j.members.View().Voters {
 		if !n.Is(suspect.Node) {
-			j.hints.Add(n, replica.Hint{Suspect: suspect, Read: read})
+			j.hints.Add(n, cluster.Hint{Suspect: suspect, Read: read})
 		}
 	}
 }
 
-func (j *Judge) sendHints(ctx context.Context, n *members.Node, hints []replica.Hint) {
+func (j *Judge) sendHints(ctx context.Context, n *members.Node, hints []cluster.Hint) {
 	for _, hint := range hints {
 		ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
 		if err := n.Replica.Hint(ctx, hint); err != nil {

@@ -14,15 +14,17 @@ import (
 // A wrong node could otherwise make the front end poll any number of addresses.
 const maxAddresses = 4 * cluster.MaxNodes
 
-// NodesHint says what to do if a front end cannot confirm who the cluster's nodes are. Package frontend exports it,
-// so its wording is released and cannot change.
+// NodesHint says what to do if a front end cannot confirm who the cluster's nodes are.
 const NodesHint = "If the cluster's nodes have changed, start this front end with the present ones in --nodes."
 
 // Unavailable returns the error for a request that no majority has answered. If the polls do not reach a majority
-// either, the error includes NodesHint.
+// either, the error includes NodesHint, or the upgrade step if nodes are too old.
 func (m *Tracker) Unavailable() error {
-	if m.View().IsInTouch() {
+	switch view := m.View(); {
+	case view.IsInTouch():
 		return &dems.Error{Code: dems.Unavailable}
+	case view.isBlockedByOldNodes():
+		return errTooOld
 	}
 	return dems.Errorf(dems.Unavailable, "%s %s", dems.Unavailable.Advice(), NodesHint)
 }
@@ -36,7 +38,7 @@ func (m *Tracker) Unavailable() error {
 func (m *Tracker) updateNodesLocked(next, before *View) {
 	topology := &next.Configuration.Topology
 	unconfirmed := next.unconfirmedSites()
-	if !topology.HasID() && len(unconfirmed) == 0 { // at feature level 1, there is no topology
+	if !topology.HasID() && len(unconfirmed) == 0 { // there is no topology yet
 		return
 	}
 

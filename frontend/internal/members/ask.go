@@ -73,13 +73,8 @@ func AskStatusAndHealth(ctx context.Context, n *Node) (cluster.NodeStatus, error
 		ctx, cancel := context.WithTimeout(ctx, PollTimeout)
 		defer cancel()
 
-		health, err := n.Replica.Health(ctx)
-		switch {
-		case err == nil:
+		if health, err := n.Replica.Health(ctx); err == nil { // otherwise the last report is kept
 			n.health.Store(&health)
-		// The node runs an older version, which has no health reports. After any other error, the last report is kept.
-		case cluster.KindOf(err) == cluster.BadRequest:
-			n.health.Store(nil)
 		}
 	})
 	return AskStatus(ctx, n)

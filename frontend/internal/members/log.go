@@ -74,6 +74,9 @@ func (m *Tracker) logViewLocked(v *View) {
 func (m *Tracker) logMajorityLocked(v *View) {
 	const check = "Check that the nodes are running, that their UDP ports can be reached, and that no certificate has expired."
 
+	if v.IsTooOld() { // LevelGate logs the cause
+		return
+	}
 	if !v.HasVoters() {
 		m.log.unknown.Report(m.logger, slog.LevelError,
 			"this front end has not reached a majority of the nodes since it started, so it cannot sell",

@@ -6,13 +6,12 @@ import (
 	"dems"
 )
 
-// Reply is the result that a majority returned for a command. It converts to frontend.Reply, which describes the
-// fields.
+// Reply is the result that a majority of the nodes returned for a command.
 type Reply struct {
 	Result   dems.Result
-	Sequence uint64
-	Agreeing int
-	Asked    int
+	Sequence uint64 // log index of the command; for a read, an index at which Result was current
+	Agreeing int    // nodes that returned this result
+	Asked    int    // nodes that were asked
 }
 
 // Acknowledged is the highest log index of any result that this front end has returned. Nodes must have applied it

@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -37,7 +38,7 @@ const (
 // A single wrong node cannot mislead it in a way that affects results. The voters change only if a majority reports the
 // change. The choice of the leader can be wrong, but that only delays requests.
 type Tracker struct {
-	dial      func(address string) cluster.Replica
+	dial      func(address string) Client
 	logger    *slog.Logger
 	metrics   *metrics.Set
 	lapsed    func(id cluster.NodeID, incarnation uint64) // see NewTracker
@@ -55,7 +56,7 @@ type Tracker struct {
 // NewTracker returns a tracker that begins with the nodes at addresses. It calls lapsed, with its lock held, when the
 // conviction of a voter has lapsed: the node agrees with the majority again, and was not replaced.
 func NewTracker(
-	addresses []string, dial func(address string) cluster.Replica, lapsed func(id cluster.NodeID, incarnation uint64),
+	addresses []string, dial func(address string) Client, lapsed func(id cluster.NodeID, incarnation uint64),
 	metrics *metrics.Set, logger *slog.Logger,
 ) *Tracker {
 	m := &Tracker{
@@ -150,15 +151,16 @@ func (m *Tracker) Await(ctx context.Context, condition func(v *View) bool) (*Vie
 	return nil, false
 }
 
-// AwaitVoters returns the current view as soon as the voters are known. It fails if ctx is done or w stops first.
+// AwaitVoters returns the current view as soon as the voters are known. It fails if ctx is done or w stops first,
+// or if the nodes are too old.
 func (m *Tracker) AwaitVoters(ctx context.Context, w *work.Group) (*View, error) {
 	if view := m.View(); view.HasVoters() {
 		return view, nil
 	}
 	ctx, cancel := w.Bind(ctx)
 	defer cancel()
-	view, ok := m.Await(ctx, (*View).HasVoters)
-	if !ok {
+	view, ok := m.Await(ctx, func(v *View) bool { return v.HasVoters() || v.IsTooOld() })
+	if !ok || !view.HasVoters() {
 		return nil, m.Unavailable()
 	}
 	return view, nil
@@ -179,6 +181,7 @@ func (m *Tracker) Update(n *Node, status cluster.NodeStatus, err error) {
 	if err == nil {
 		err = m.checkResponderLocked(n, &status)
 	}
+	n.isTooOld.Store(errors.Is(err, cluster.ErrTooOld))
 	m.logPollLocked(n, err)
 	n.Learn(func(peer *quorum.Peer) {
 		if peer.Answers && err != nil {
@@ -217,7 +220,7 @@ func (m *Tracker) updateViewLocked() {
 	next.Replaced = make(chan struct{})
 	if newer, found := next.Configuration.Newer(next.Peers()); found {
 		next.Configuration, next.Incarnations = newer, quorum.VotersOf(newer.Members)
-		next.Cities, _ = dems.ParseCities(newer.Topology.Cities) // none at level 1
+		next.Cities, _ = dems.ParseCities(newer.Topology.Cities) // none without a topology
 		m.logMembers(&current.Configuration, &newer)
 		for _, member := range newer.Members {
 			m.metrics.InitNode(member.ID)

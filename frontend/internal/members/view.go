@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -9,19 +10,33 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
+	"dems/internal/stored/logfile"
 	"dems/internal/wait"
 	"dems/quorum"
 )
+
+// Client is a front end's connection to a node. transport.Replica implements it.
+type Client interface {
+	cluster.Replica
+	logfile.Source
+	io.Closer
+	// Expect makes the node reject all later calls unless it belongs to the cluster id.
+	Expect(id cluster.ID)
+	// Redial drops the connection, so that the next call opens a new one.
+	Redial()
+	// RoundTrip returns the time in which the node last acknowledged a packet, if that is known.
+	RoundTrip() (roundTrip time.Duration, isKnown bool)
+}
 
 // Node is the front end's connection to one address, and what it knows about the node there. A node with several
 // addresses has several Nodes.
 type Node struct {
 	Address    string
-	Replica    replica.Full
+	Replica    Client
 	pollNow    wait.Signal                    // triggers an early poll
 	dropped    atomic.Bool                    // the connection is closed, and later views omit this Node
+	isTooOld   atomic.Bool                    // the last poll has failed with cluster.ErrTooOld
 	answeredBy cluster.NodeID                 // the other node that responded to the last poll, or ""; Tracker.mu guards it
 	id         atomic.Pointer[cluster.NodeID] // see Name
 	health     atomic.Pointer[cluster.Health] // see LastHealth
@@ -33,9 +48,9 @@ type Node struct {
 }
 
 // NewNode returns a node whose ID is not known yet.
-func NewNode(address string, r cluster.Replica) *Node {
+func NewNode(address string, client Client) *Node {
 	return &Node{
-		Address: address, Replica: replica.Complete(r), pollNow: wait.NewSignal(), silence: condition.Condition{Grace: silenceGrace},
+		Address: address, Replica: client, pollNow: wait.NewSignal(), silence: condition.Condition{Grace: silenceGrace},
 	}
 }
 
@@ -91,7 +106,7 @@ func (n *Node) Learn(change func(peer *quorum.Peer)) {
 type View struct {
 	Nodes         []*Node              // all addresses that are polled; see Distinct
 	Configuration quorum.Configuration // has no members until a majority has reported them
-	Cities        dems.Cities          // from the topology; nil at feature level 1
+	Cities        dems.Cities          // from the topology; nil while there is none
 	Voters        []*Node              // empty until a majority has reported the members
 	Incarnations  quorum.Voters        // the ID and current incarnation of each voter; only their results count
 	Leader        *Node                // nil: unknown
@@ -115,7 +130,7 @@ func (v *View) HasVoters() bool { return len(v.Voters) > 0 }
 // Distinct returns one Node for each node, although some nodes may have several addresses.
 //
 // It omits an address whose node is still unknown, because with a topology, every node already has a Node with its ID.
-// The exception is a cluster without a topology (feature level 1). There, such an address is included if it comes from
+// The exception is a cluster that has no topology yet. There, such an address is included if it comes from
 // Config.Nodes, and not from another node (Hearsay).
 func (v *View) Distinct() []*Node {
 	isAlias := func(n *Node) bool {
@@ -185,9 +200,6 @@ func (v *View) Suffrage(n *Node) cluster.Suffrage {
 	}
 	return cluster.None
 }
-
-// Level returns the feature level that a majority has reported.
-func (v *View) Level() cluster.Level { return max(v.Configuration.Topology.Level, cluster.Level1) }
 
 // MostReport reports whether a majority of the voters responds, is ready, and has a status that satisfies condition.
 func (v *View) MostReport(condition func(*cluster.NodeStatus) bool) bool {

@@ -76,33 +76,8 @@ func New(registerer prometheus.Registerer) *Set {
 	for _, kind := range ReportNames[cluster.WrongAnswerReport:] {
 		m.Reports.WithLabelValues(kind)
 	}
-
-	if registerer != nil {
-		registerer.MustRegister(
-			formerName("batches_forwarded_total", "batches_relayed_total", m.Relayed),
-			formerName("reads_asked_again_total", "reads_retried_total", m.Rounds),
-			formerName("reads_lane_full_total", "reads_queue_full_total", m.QueueFull),
-		)
-	}
 	return m
 }
-
-// renamed serves a metric without labels under a second name.
-type renamed struct {
-	prometheus.Metric
-	description *prometheus.Desc
-}
-
-// formerName returns a collector that also serves metric, which is now called name, under the name former. Dashboards
-// that were built for earlier releases still use that name.
-func formerName(former, name string, metric prometheus.Metric) prometheus.Collector {
-	help := "An older name for dems_frontend_" + name + ", kept for existing dashboards."
-	return renamed{metric, prometheus.NewDesc("dems_frontend_"+former, help, nil, nil)}
-}
-
-func (r renamed) Desc() *prometheus.Desc              { return r.description }
-func (r renamed) Describe(to chan<- *prometheus.Desc) { to <- r.description }
-func (r renamed) Collect(to chan<- prometheus.Metric) { to <- r }
 
 // InitNode creates the metrics of the node id with the value 0. If a counter first appeared with the value 1,
 // Prometheus would not see that as an increase, and would miss the node's first wrong result.

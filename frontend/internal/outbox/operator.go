@@ -62,9 +62,6 @@ func (o *Outbox) Status(ctx context.Context) (Status, error) {
 // IsOn reports whether changes cause messages. While mail is paused, they are queued.
 func (o *Outbox) IsOn(ctx context.Context) (bool, error) {
 	t, err := o.read(ctx, 0)
-	if errors.Is(err, dems.UpgradeRequired) {
-		return false, nil
-	}
 	return t.Head.Mode != cluster.OutboxUnused && t.Head.Mode != cluster.OutboxStopped, err
 }
 

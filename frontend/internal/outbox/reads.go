@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/ending"
-	"dems/internal/feature"
 	"dems/internal/mail/message"
 	"dems/internal/program/zone"
 )
@@ -91,6 +89,6 @@ func hadFinished(event message.Event, moment time.Time) bool {
 		offset = time.Duration(seconds) * time.Second
 	}
 
-	localEnd := ending.RuleAt(feature.Outbox.Level()).LocalEnd(event.Key.ID, new(event.Details()))
+	localEnd := dems.LocalEndOf(event.Key.ID, new(event.Details()))
 	return !moment.Add(offset).Before(localEnd)
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"dems"
 	"dems/cluster"
 	"dems/internal/program/condition"
 	"dems/internal/program/crash"
@@ -89,9 +88,6 @@ func (s *sender) round(ctx context.Context) (time.Duration, error) {
 	defer cancel()
 
 	t, err := s.outbox.read(ctx, recordsPerLane)
-	if errors.Is(err, dems.UpgradeRequired) {
-		return standbyInterval, nil
-	}
 	if err != nil {
 		return 0, err
 	}

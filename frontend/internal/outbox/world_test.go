@@ -17,6 +17,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/internal/outbox"
+	"dems/frontend/rest"
 	"dems/internal/contact"
 	"dems/internal/mail"
 	"dems/internal/mail/message"
@@ -52,8 +53,7 @@ var (
 
 type worldCluster interface {
 	outbox.Cluster
-	frontend.Changer
-	frontend.Cluster
+	rest.Cluster
 }
 
 // world is a cluster with a mail server, in virtual time.

@@ -9,12 +9,11 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/cost"
 	"dems/frontend/internal/members"
-	"dems/internal/feature"
 )
 
 // Contacts returns the contacts that search selects.
 func (r *Reader) Contacts(ctx context.Context, search cluster.ContactSearch) (cluster.FoundContacts, members.Reply, error) {
-	if err := r.Require(ctx, feature.Contacts); err != nil {
+	if err := r.level.RequireFloor(ctx); err != nil {
 		return cluster.FoundContacts{}, members.Reply{}, err
 	}
 
@@ -38,7 +37,7 @@ func (r *Reader) Contacts(ctx context.Context, search cluster.ContactSearch) (cl
 
 // Outbox returns the part of the outbox that search selects.
 func (r *Reader) Outbox(ctx context.Context, search cluster.OutboxSearch) (cluster.OutboxView, error) {
-	if err := r.Require(ctx, feature.Outbox); err != nil {
+	if err := r.level.RequireFloor(ctx); err != nil {
 		return cluster.OutboxView{}, err
 	}
 

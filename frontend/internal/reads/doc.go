@@ -1,7 +1,7 @@
 // Package reads answers a query with the result that a majority of the voters returns for the same version of the data.
 // The version is the index of the last log entry that changed that data.
 //
-// It owns the queues of reads for each node, and checks requests against the cluster's feature level. It never changes
+// It owns the queues of reads for each node. It never changes
 // the state, never chooses between results without a majority, and keeps no strikes.
 //
 // A read is first sent as brief (cluster.Query.Brief), which lets the nodes decline it if it would be expensive. A read

@@ -6,34 +6,39 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/cost"
 	"dems/frontend/internal/members"
-	"dems/internal/feature"
 )
 
 // Read executes a command that changes nothing. Callers may share the lists of the result, and must not change them.
 func (r *Reader) Read(ctx context.Context, command dems.Command) (members.Reply, error) {
-	reply, err := r.ReadPage(ctx, &command, dems.EventKey{}, 0)
+	return copyOf(r.readPage(ctx, &command, dems.EventKey{}, 0))
+}
+
+// ReadSchedule is like Read for one page of a schedule: up to limit events that follow the cursor after.
+func (r *Reader) ReadSchedule(ctx context.Context, command dems.Command, after dems.EventKey, limit int) (members.Reply, error) {
+	return copyOf(r.readPage(ctx, &command, after, limit))
+}
+
+func copyOf(shared *members.Reply, err error) (members.Reply, error) {
 	if err != nil {
 		return members.Reply{}, err
 	}
-	return *reply, nil
+	return *shared, nil
 }
 
-// ReadPage is like Read, but can return one page of a schedule: up to limit events that follow the cursor after. If
-// limit is 0, command can be any read, and the whole result is returned.
+// readPage implements ReadSchedule. If limit is 0, command can be any read, and the whole result is returned.
 //
 // Callers may share the reply, and must not modify it. Thousands of goroutines can wait here at the same time, so
 // command and the reply are passed as pointers, which keeps their stacks small.
-func (r *Reader) ReadPage(
+func (r *Reader) readPage(
 	ctx context.Context, command *dems.Command, after dems.EventKey, limit int,
 ) (*members.Reply, error) {
-	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(command)); err != nil {
+	if err := r.level.Require(ctx, cluster.LevelOfCommand(command)); err != nil {
 		return nil, err
 	}
 
@@ -71,7 +76,7 @@ func (r *Reader) readOperation(ctx context.Context, query cluster.Query) (reply 
 
 // ReadUnlogged is like Read, but is not recorded in the city logs.
 func (r *Reader) ReadUnlogged(ctx context.Context, command dems.Command) (dems.Result, error) {
-	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
+	if err := r.level.Require(ctx, cluster.LevelOfCommand(&command)); err != nil {
 		return dems.Result{}, err
 	}
 
@@ -82,7 +87,7 @@ func (r *Reader) ReadUnlogged(ctx context.Context, command dems.Command) (dems.R
 // Peek executes a brief read that is not recorded in the city logs, and never waits for the nodes to meet. If command is a
 // getEvent, and the event changes too fast for the nodes to agree, Peek falls back to browseEvent.
 func (r *Reader) Peek(ctx context.Context, command dems.Command) (dems.Result, error) {
-	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
+	if err := r.level.Require(ctx, cluster.LevelOfCommand(&command)); err != nil {
 		return dems.Result{}, err
 	}
 
@@ -99,16 +104,8 @@ func (r *Reader) Peek(ctx context.Context, command dems.Command) (dems.Result, e
 
 // browseEvent returns what getEvent would have returned for key a moment ago, without the blocked seats.
 func (r *Reader) browseEvent(ctx context.Context, key dems.EventKey) (dems.Result, error) {
-	browse := dems.Browse{City: key.ID.City, Type: key.Type, TypeName: key.TypeName, Limit: dems.DefaultPage}
-	if feature.Has(r.members.View().Level(), feature.Catalogue) {
-		browse.ID = key.ID
-	} else {
-		// This level has no filter by ID. But a city has at most three events of a type per day, so one page is enough.
-		browse.From = key.ID.Date
-		browse.Until = key.ID.Date
-	}
-
-	page, err := r.browse(ctx, browse)
+	browse := dems.Browse{City: key.ID.City, Type: key.Type, TypeName: key.TypeName, ID: key.ID, Limit: dems.DefaultPage}
+	page, err := r.Browse(ctx, browse)
 	for _, event := range page.Result.Events {
 		if event.Key == key {
 			return dems.Result{Event: event}, nil
@@ -130,23 +127,7 @@ func decodeResult(data []byte) (dems.Result, error) {
 // The nodes answer from a picture of the events that they all took after the same entry, a moment ago. So they agree
 // even while the events keep changing.
 func (r *Reader) Browse(ctx context.Context, browse dems.Browse) (members.Reply, error) {
-	// ShortOnly leaves out events with custom IDs or types. The flag needs feature level 3, but below that level there
-	// are no such events, so the query is sent without it. If the page has such an event anyway, the level has been
-	// raised since the last poll, and the query is sent again with the flag.
-	if browse.ShortOnly && !feature.Has(r.members.View().Level(), feature.Catalogue) {
-		all := browse
-		all.ShortOnly = false
-
-		reply, err := r.browse(ctx, all)
-		if !slices.ContainsFunc(reply.Result.Events, func(event dems.EventView) bool { return !event.Key.IsShort() }) {
-			return reply, err
-		}
-	}
-	return r.browse(ctx, browse)
-}
-
-func (r *Reader) browse(ctx context.Context, browse dems.Browse) (members.Reply, error) {
-	if err := r.RequireLevel(ctx, cluster.Level(browse.Level())); err != nil {
+	if err := r.level.Require(ctx, cluster.Level(browse.Level())); err != nil {
 		return members.Reply{}, err
 	}
 
@@ -158,12 +139,8 @@ func (r *Reader) browse(ctx context.Context, browse dems.Browse) (members.Reply,
 
 // SearchTickets returns the tickets that match search. It is sent as a long read from the start.
 func (r *Reader) SearchTickets(ctx context.Context, search cluster.TicketSearch) (members.Reply, error) {
-	if err := r.Require(ctx, feature.TicketSearch); err != nil {
+	if err := r.level.RequireFloor(ctx); err != nil {
 		return members.Reply{}, err
-	}
-
-	if !feature.Has(r.members.View().Level(), feature.Contacts) {
-		search.Text = "" // an older node could not decode it
 	}
 
 	query := cluster.Query{Kind: cluster.TicketQuery, Search: &search, Period: firstPeriod}
@@ -176,7 +153,7 @@ func (r *Reader) SearchTickets(ctx context.Context, search cluster.TicketSearch)
 
 // DoorList returns the door list of event. Like a search for tickets, it is a long read.
 func (r *Reader) DoorList(ctx context.Context, event dems.EventKey) (cluster.DoorList, members.Reply, error) {
-	if err := r.Require(ctx, feature.OfflineDoors); err != nil {
+	if err := r.level.RequireFloor(ctx); err != nil {
 		return cluster.DoorList{}, members.Reply{}, err
 	}
 
@@ -197,16 +174,6 @@ func (r *Reader) Registry(ctx context.Context) (cluster.Registry, error) {
 
 // Catalogue returns the types, the zones and the settings.
 func (r *Reader) Catalogue(ctx context.Context) (dems.Catalogue, error) {
-	err := r.Require(ctx, feature.Catalogue)
-	// With UpgradeRequired, callers use the default catalogue instead of failing. So the REST layer can show the
-	// registry during the bootstrap, and an operator can see which initial node is missing.
-	if err == errBootstrapping {
-		err = &dems.Error{Code: dems.UpgradeRequired}
-	}
-	if err != nil {
-		return dems.Catalogue{}, err
-	}
-
 	catalogue, _, err := readAndDecode(ctx, r, cluster.Query{Kind: cluster.CatalogueQuery}, cluster.DecodeCatalogue)
 	return catalogue, err
 }

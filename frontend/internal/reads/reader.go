@@ -14,7 +14,6 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
-	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/quorum"
@@ -56,6 +55,7 @@ type Reader struct {
 	judge        Judge
 	log          Orderer
 	acknowledged *members.Acknowledged
+	level        *members.LevelGate
 
 	shared     sharedReads
 	queues     members.Queues[*reading] // for the reads that are not separate; see isSeparate
@@ -71,9 +71,9 @@ type Reader struct {
 type Judge interface {
 	CountRight(id cluster.NodeID, incarnation uint64)
 	WrongAnswer(voter cluster.Incarnation, query *cluster.Query, expected, answered cluster.Answer)
-	MissedRead(voter cluster.Incarnation, read replica.Read)
+	MissedRead(voter cluster.Incarnation, read cluster.Read)
 	Report(report cluster.Report)
-	Linger(ctx context.Context, n *members.Node, read replica.Read) (request context.Context, cancel func())
+	Linger(ctx context.Context, n *members.Node, read cluster.Read) (request context.Context, cancel func())
 }
 
 // Orderer sends a probe through the log; see AnyRead.
@@ -83,11 +83,11 @@ type Orderer interface {
 
 // NewReader returns a reader. It can ask the nodes only while group is running.
 func NewReader(
-	tracker *members.Tracker, answers Judge, log Orderer, acknowledged *members.Acknowledged,
+	tracker *members.Tracker, level *members.LevelGate, answers Judge, log Orderer, acknowledged *members.Acknowledged,
 	group *work.Group, counts *metrics.Set, logger *slog.Logger,
 ) *Reader {
 	r := &Reader{
-		members: tracker, workers: group, metrics: counts, logger: logger,
+		members: tracker, level: level, workers: group, metrics: counts, logger: logger,
 		judge: answers, log: log, acknowledged: acknowledged, retries: make(chan struct{}, RetryLimit),
 		shared: sharedReads{latest: map[uint64]*sharedRead{}},
 		long:   make(chan struct{}, maxLong), briefLists: make(chan struct{}, maxBriefLists),
@@ -279,7 +279,7 @@ func (r *Reader) compare(q *reading, got quorum.ReadAnswer) {
 	case got.Version == q.right.Version:
 		r.judge.CountRight(voter.Node, voter.Number)
 	case time.Since(q.decidedAt) >= missedAfter:
-		r.judge.MissedRead(voter, replica.Read{Kind: replica.QueryRead, Query: q.query})
+		r.judge.MissedRead(voter, cluster.Read{Kind: cluster.QueryRead, Query: q.query})
 	default: // the node has answered for another moment, which proves nothing
 	}
 }
@@ -289,7 +289,7 @@ func (r *Reader) compare(q *reading, got quorum.ReadAnswer) {
 func (r *Reader) enqueue(n *members.Node, q *reading) {
 	if q.separate != nil {
 		r.workers.Start(func(context.Context) {
-			ctx, cancel := r.judge.Linger(q.separate, n, replica.Read{Kind: replica.QueryRead, Query: q.query})
+			ctx, cancel := r.judge.Linger(q.separate, n, cluster.Read{Kind: cluster.QueryRead, Query: q.query})
 			defer cancel()
 			r.ask(ctx, n, []*reading{q})
 		})
@@ -344,7 +344,7 @@ func (r *Reader) ask(ctx context.Context, n *members.Node, readings []*reading) 
 func (r *Reader) countMissed(n *members.Node, readings []*reading) {
 	for _, q := range readings {
 		if q.hasMajority() {
-			r.judge.MissedRead(n.Incarnation(), replica.Read{Kind: replica.QueryRead, Query: q.query})
+			r.judge.MissedRead(n.Incarnation(), cluster.Read{Kind: cluster.QueryRead, Query: q.query})
 		}
 	}
 }

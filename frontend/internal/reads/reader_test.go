@@ -10,7 +10,7 @@ import (
 
 // stoppingReplica records a request, and ends the caller's context instead of answering.
 type stoppingReplica struct {
-	cluster.Replica
+	members.Client
 	stop  context.CancelFunc
 	asked cluster.QueryBatch
 }

@@ -27,10 +27,6 @@ const declinedFailed cluster.Decline = math.MaxUint8
 
 var errFailed = dems.Errorf(dems.Internal, "This read failed because of a bug in the nodes. See their logs for details.")
 
-// errOlderNodes is the error of a read that too many nodes decline because their version does not support it.
-var errOlderNodes = dems.Errorf(dems.UpgradeRequired,
-	"Most nodes are too old to return a schedule in pages. Upgrade them, or omit limit and after.")
-
 // reading is one read and the nodes' answers to it.
 type reading struct {
 	query    cluster.Query
@@ -182,7 +178,6 @@ func (q *reading) failure() error {
 	reasons := slices.Collect(maps.Values(q.declined))
 	hasFailed := slices.Contains(reasons, declinedFailed)
 	isDeclinedAsLong := slices.Contains(reasons, cluster.DeclinedLong)
-	isDeclinedAsNew := slices.Contains(reasons, cluster.DeclinedNew)
 	hasMajorityAnswered := len(q.answers) >= q.enough
 
 	// Only a wrong node calls a read long that is always short.
@@ -194,8 +189,6 @@ func (q *reading) failure() error {
 		return errFailed
 	case q.query.Brief && isDeclinedAsLong && mayBeLong:
 		return cost.ErrLong
-	case !hasMajorityAnswered && isDeclinedAsNew:
-		return errOlderNodes
 	case q.answers.IsDisputed(q.query.Kind, q.enough):
 		return errDisputed
 	}

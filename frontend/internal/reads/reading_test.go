@@ -42,7 +42,6 @@ func TestWhyAReadHasNoMajority(t *testing.T) {
 		older, newer = cluster.Answer{Version: 1, Result: []byte("a")}, cluster.Answer{Version: 2, Result: []byte("b")}
 		wrong        = cluster.Answer{Version: 1, Result: []byte("c")}
 		tooLong      = cluster.Answer{Declined: cluster.DeclinedLong} // too much work for a brief query
-		tooNew       = cluster.Answer{Declined: cluster.DeclinedNew}  // the node is too old to know the query
 		failed       cluster.Answer                                   // the zero Answer: the read has triggered a bug on the node
 	)
 	for name, test := range map[string]struct {
@@ -55,8 +54,6 @@ func TestWhyAReadHasNoMajority(t *testing.T) {
 		"it fails on one node":     {dems.GetEvent, []cluster.Answer{older, newer, failed}, errUndecided},
 		"it fails on most nodes":   {dems.GetEvent, []cluster.Answer{older, failed, failed}, errFailed},
 		"it fails, or is too long": {dems.GetBookingSchedule, []cluster.Answer{older, failed, tooLong}, cost.ErrLong},
-		"one node is too old":      {dems.GetBookingSchedule, []cluster.Answer{older, newer, tooNew}, errUndecided},
-		"most nodes are too old":   {dems.GetBookingSchedule, []cluster.Answer{older, tooNew, tooNew}, errOlderNodes},
 		"a schedule may be long":   {dems.GetBookingSchedule, []cluster.Answer{older, newer, tooLong}, cost.ErrLong},
 		// These reads return a single record, so a node that calls them too long is not believed.
 		"an event is never long":  {dems.GetEvent, []cluster.Answer{older, newer, tooLong}, errUndecided},

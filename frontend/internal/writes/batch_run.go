@@ -505,8 +505,7 @@ func (r *batchRun) ask(nodes []*members.Node) {
 }
 
 // subscribeToResults asks n, which may be nil, to send its results as soon as it has applied the batch. Errors are
-// ignored, such as that of an older version that lacks this call, because the leader's results arrive a little later
-// anyway.
+// ignored, because the leader's results arrive a little later anyway.
 func (r *batchRun) subscribeToResults(n *members.Node) {
 	if n == nil {
 		return

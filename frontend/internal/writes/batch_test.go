@@ -14,7 +14,7 @@ import (
 const anySession, anyNumber = 1, 1
 
 // hangingReplica answers no proposal.
-type hangingReplica struct{ cluster.Replica }
+type hangingReplica struct{ members.Client }
 
 func (hangingReplica) Propose(ctx context.Context, _ []byte) (cluster.BatchReply, error) {
 	<-ctx.Done()

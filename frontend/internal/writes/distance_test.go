@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"dems/cluster"
 	"dems/frontend/internal/members"
 )
 
@@ -38,7 +37,7 @@ func TestOnlyLastingLongRoundTripsCountAsFar(t *testing.T) {
 
 // measured is a replica that reports a round-trip time. 0 stands for an unknown time.
 type measured struct {
-	cluster.Replica
+	members.Client
 	roundTrip time.Duration
 }
 

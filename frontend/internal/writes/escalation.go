@@ -142,7 +142,7 @@ func (e *escalator) takeTurn(v *members.View) (followers []*members.Node) {
 type escalation struct {
 	isExecuted   bool // on a majority of the voters
 	mayBeRelayed bool
-	isInvalid    bool // all followers would reject it again, for example because they run an older version
+	isInvalid    bool // all followers would reject it again
 }
 
 // escalate gives entry to followers. It returns when majority of them have executed it, or all have responded.

@@ -148,6 +148,9 @@ func (p *Proposer) await(ctx context.Context, r *request) (Replies, error) {
 func (p *Proposer) Run(ctx context.Context) {
 	defer close(p.ended)
 	for ctx.Err() == nil {
+		if !p.members.AwaitFloor(ctx) { // without a session, the front end sends no entries
+			return
+		}
 		s := p.openSession(ctx)
 		if s == nil {
 			return

@@ -9,7 +9,6 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/feature"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -107,8 +106,7 @@ func (s *session) begin(number uint64, requests []*request) *Batch {
 	// The nodes hold back commands that are likely to trigger a known bug. To keep a batch stream in order, they then
 	// skip the same user's later commands. isIndependent turns that skipping off if every command is a separate
 	// request.
-	areSingles := len(requests) > 1 && len(requests) == countCommands(requests)
-	b.isIndependent = areSingles && feature.Has(s.proposer.members.View().Level(), feature.ContainedBugs)
+	b.isIndependent = len(requests) > 1 && len(requests) == countCommands(requests)
 	if w := &s.proposer.watch; w.IsWatched() {
 		b.watch = w
 	}
@@ -166,7 +164,7 @@ func (s *session) collect(ctx context.Context) []*request {
 			p.members.Refresh()
 			view.AwaitChange(ctx)
 		} else if requests := p.queue.take(cluster.MaxBatchCommands); requests != nil {
-			fitStreams(requests, s.batchLimit(view, requests))
+			fitStreams(requests, s.batchLimit(requests))
 			return requests
 		}
 	}

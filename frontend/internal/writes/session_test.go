@@ -43,23 +43,20 @@ func TestDecidedBatchesAreBounded(t *testing.T) {
 }
 
 // The nodes hold a command back if similar ones have triggered a bug. In a batch that is marked as independent, later
-// commands may overtake it. That would reorder a batch stream, and nodes below level 6 do not know the mark.
+// commands may overtake it. That would reorder a batch stream.
 func TestOnlyBatchesOfSingleRequestsAreIndependent(t *testing.T) {
 	singles := []*request{requestOf(book(1, 1)), requestOf(book(2, 1))}
 	for name, test := range map[string]struct {
-		level    cluster.Level
 		requests []*request
 		want     bool
 	}{
-		"single requests": {level: cluster.Level6, requests: singles, want: true},
-		"at level 5":      {level: cluster.Level5, requests: singles, want: false},
-		"one request":     {level: cluster.Level6, requests: singles[:1], want: false}, // nothing could overtake it
+		"single requests": {requests: singles, want: true},
+		"one request":     {requests: singles[:1], want: false}, // nothing could overtake it
 		"with a stream": {
-			level: cluster.Level6, requests: []*request{singles[0], requestOf(book(2, 1), book(2, 2))}, want: false,
+			requests: []*request{singles[0], requestOf(book(2, 1), book(2, 2))}, want: false,
 		},
 	} {
 		p := newTestProposer()
-		p.members.View().Configuration.Topology.Level = test.level
 		if got := newSession(p, anySession, Target{}).begin(anyNumber, test.requests).isIndependent; got != test.want {
 			t.Errorf("%s: got %t, want %t", name, got, test.want)
 		}

@@ -7,8 +7,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/frontend/internal/members"
-	"dems/internal/feature"
 )
 
 const (
@@ -18,16 +16,15 @@ const (
 	singlesTimeout = time.Second
 )
 
-// Replies are the results that a majority returned for consecutive commands. The type converts to frontend.Replies,
-// which describes the fields.
+// Replies are the results that a majority of the nodes returned for consecutive commands.
 type Replies struct {
 	Results  []dems.Result
-	Sequence uint64
-	Agreeing int
-	Asked    int
+	Sequence uint64 // a log index at which all have been executed
+	Agreeing int    // the lowest number of nodes that agreed on any of the results
+	Asked    int    // nodes that were asked
 }
 
-// DoSome executes a prefix of commands, as frontend.Streamer describes. All commands must be Batchable.
+// DoSome executes a prefix of commands, as frontend.Core.DoSome describes. All commands must be Batchable.
 //
 // The prefix is one request, and therefore part of one log entry, which is applied in order or not at all. A stream
 // submits its next request only after this one has been answered. So its commands cannot be reordered by turns in the
@@ -78,11 +75,11 @@ func Batchable(commands []dems.Command, level cluster.Level) int {
 
 // batchLimit returns the most commands that the batch of requests may have. The limit is higher while only batch
 // streams are writing; see singlesTimeout.
-func (s *session) batchLimit(v *members.View, requests []*request) int {
+func (s *session) batchLimit(requests []*request) int {
 	if slices.ContainsFunc(requests, func(r *request) bool { return !r.isStream && !r.isProbe }) {
 		s.lastSingle = time.Now()
 	}
-	if !feature.Has(v.Level(), feature.LargeBatches) || time.Since(s.lastSingle) < singlesTimeout {
+	if time.Since(s.lastSingle) < singlesTimeout {
 		return cluster.MaxBatchCommands
 	}
 	return cluster.MaxStreamCommands

@@ -10,7 +10,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/frontend/internal/members"
 	"dems/internal/wait"
 )
 
@@ -57,19 +56,17 @@ func TestBatchesFit(t *testing.T) {
 	}
 }
 
-// Large batches need level 2, and would keep single requests waiting.
+// Large batches would keep single requests waiting.
 func TestBatchesAreSmallBesideSingleRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, atLevel1, atLevel2 := &session{}, &members.View{}, &members.View{}
-		atLevel2.Configuration.Topology.Level = cluster.Level2
+		s := &session{}
 		stream, single := requestOf(book(1, 1), book(2, 1)), requestOf(book(3, 1))
 
-		equal(t, cluster.MaxBatchCommands, s.batchLimit(atLevel1, []*request{stream}))
-		equal(t, cluster.MaxStreamCommands, s.batchLimit(atLevel2, []*request{stream}))
-		equal(t, cluster.MaxBatchCommands, s.batchLimit(atLevel2, []*request{stream, single}))
-		equal(t, cluster.MaxBatchCommands, s.batchLimit(atLevel2, []*request{stream})) // the single request is still recent
+		equal(t, cluster.MaxStreamCommands, s.batchLimit([]*request{stream}))
+		equal(t, cluster.MaxBatchCommands, s.batchLimit([]*request{stream, single}))
+		equal(t, cluster.MaxBatchCommands, s.batchLimit([]*request{stream})) // the single request is still recent
 		time.Sleep(singlesTimeout)
-		equal(t, cluster.MaxStreamCommands, s.batchLimit(atLevel2, []*request{stream}))
+		equal(t, cluster.MaxStreamCommands, s.batchLimit([]*request{stream}))
 	})
 }
 
@@ -124,4 +121,12 @@ func TestWorkOfABatchIsBounded(t *testing.T) {
 		fitStreams([]*request{stream}, cluster.MaxStreamCommands)
 		equal(t, want, len(stream.commands))
 	}
+}
+
+func TestBatchableStopsAtACommandThatNeedsAHigherLevel(t *testing.T) {
+	order := dems.Command{Op: dems.PutOrder}
+	needed := cluster.LevelOfCommand(&order)
+	commands := []dems.Command{book(1, 1), book(2, 1), order, book(3, 1)}
+	equal(t, 2, Batchable(commands, needed-1))
+	equal(t, 4, Batchable(commands, needed))
 }

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// Watch passes batches to watchers, the clients that follow the live view of the votes (frontend.Cluster.Votes).
+// Watch passes batches to watchers, the clients that follow the live view of the votes (frontend.Core.Votes).
 // Without watchers, it costs one atomic load for each batch.
 type Watch struct {
 	watched atomic.Bool // there is at least one watcher

@@ -18,8 +18,6 @@ type accountMatches struct {
 
 	sharesAddress rowList                         // see compareUnlistedAccounts
 	cancelled     map[dems.EventKey][]dems.UserID // the accounts that keep their seats although their rows are cancelled
-
-	isUnsupported bool // the front end cannot search for accounts
 }
 
 // noteAccounts lists the rows that match an account.
@@ -47,9 +45,6 @@ func (p *Plan) noteAccounts() {
 		"file: %s; if one is the same guest under another name, that guest gets a second seat, so use the account's name in the row")
 	for _, event := range sortedEvents(matches.cancelled) {
 		p.noteKeptSeats(event, matches.cancelled[event])
-	}
-	if matches.isUnsupported {
-		p.warn("the front end is too old to search for accounts, so a guest who has one may get a second seat")
 	}
 }
 

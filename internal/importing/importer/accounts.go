@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/spelling"
 )
 
@@ -39,8 +38,7 @@ func (r guestRow) bookingOf(customer dems.UserID) booking {
 // needsAccounts reports whether matchAccounts has yet to be called.
 func (p *Plan) needsAccounts() bool {
 	o := &p.options
-	// Options.Level can lag behind an upgrade, so the cluster decides if the user asks for accounts.
-	mayMatch := p.reading.HasContacts() && o.User.IsManager() && (feature.Has(o.Level, feature.Contacts) || o.Accounts == Use)
+	mayMatch := p.reading.HasContacts() && o.User.IsManager()
 	// The columns of an earlier import seem to be missing if it has created the accounts, so using those can unblock p.
 	isBlocked := len(p.Problems.Headers) > 0 && o.Accounts != Use
 	return o.matches == nil && o.Accounts != Ignore && mayMatch && !isBlocked
@@ -55,13 +53,7 @@ func (p *Plan) matchAccounts(ctx context.Context, cluster Cluster) error {
 	}
 
 	atAddress, err := p.findAccounts(ctx, cluster, slices.Concat(guests, cancelled))
-	switch needsUpgrade := dems.CodeOf(err) == dems.UpgradeRequired; {
-	case needsUpgrade && !feature.Has(p.options.Level, feature.Contacts): // nobody has an account
-		return nil
-	case needsUpgrade && p.options.Accounts != Use: // an older front end can still import the file
-		p.options.matches.isUnsupported = true
-		return nil
-	case err != nil:
+	if err != nil {
 		return err
 	}
 
@@ -122,7 +114,7 @@ func (p *Plan) listNewGuests() (guests, cancelled []*newGuest, _ error) {
 		if state, _ := p.booked[event].get(customer); state.booked {
 			g.hasBooking = true
 		} else {
-			g.rows = append(g.rows, guestRow{place: row.Place, index: row.Index, event: event, orderID: row.Command.OrderID})
+			g.rows = append(g.rows, guestRow{location: row.Location, index: row.Index, event: event, orderID: row.Command.OrderID})
 		}
 	}
 	return slices.DeleteFunc(guests, func(g *newGuest) bool {
@@ -250,27 +242,27 @@ func (p *Plan) chooseAccount(g *newGuest, present, claimed map[booking]bool) {
 	})
 	account, hasBooking := g.bestAccount(free, present)
 
-	matches, place := p.options.matches, g.rows[0].place
+	matches, location := p.options.matches, g.rows[0].location
 	isAbsentGuest := slices.ContainsFunc(g.rows, func(row guestRow) bool { return p.imported.absent[guest{row.event, account}] })
 	switch {
 	case g.isAccount && !hasBooking: // the row is already for one of the guest's accounts
 		return
 	case len(free) == 0 || g.HasCustomerID || g.hasBooking:
-		matches.kept.add(place)
+		matches.kept.add(location)
 		return
 	case isAbsentGuest && !g.KeepsID && p.storesContacts() && p.options.Accounts != Use: // findCorrectedGuests decides
 		return
 	case g.mayBeCorrection && !hasBooking: // likewise; if the account has the booking, using it adds no seat
 		return
 	case p.options.Accounts != Use && hasBooking:
-		matches.doubled.add(place)
+		matches.doubled.add(location)
 	case p.options.Accounts != Use:
-		matches.offered.add(place)
+		matches.offered.add(location)
 	case !hasBooking && g.hasSeats(account, present):
-		matches.added.add(place)
+		matches.added.add(location)
 		p.options.AccountOf[g.customer] = account
 	default:
-		matches.used.add(place)
+		matches.used.add(location)
 		p.options.AccountOf[g.customer] = account
 	}
 

@@ -151,32 +151,11 @@ func TestAccountsAreSearchedByThePage(t *testing.T) {
 		fmt.Fprintf(&list, "Guest %d,g%[1]d@x.org\n", i)
 	}
 
-	for level, want := range map[uint8]int{9: 0, 10: 3} {
-		m := newModel(t, level)
-		m.run(header + chess)
-		m.plan(list.String(), forChess, "column=Email=person")
-		if m.accountSearches != want {
-			t.Errorf("at level %d, got %d searches, want %d", level, m.accountSearches, want)
-		}
-	}
-}
-
-// olderFrontEnd cannot search for accounts.
-type olderFrontEnd struct{ *model }
-
-func (olderFrontEnd) Accounts(context.Context, []string) ([]dems.Contact, error) {
-	return nil, &dems.Error{Code: dems.UpgradeRequired}
-}
-
-func TestOlderFrontEndRejectsOnlyTheOption(t *testing.T) {
-	m := newChessClub(t)
-	plan := m.withContacts("Name,Email\nAnn,a@x.org\n", "column=Email=person")
-	if _, err := plan.with(t.Context(), nil, false, olderFrontEnd{m}); err != nil {
-		t.Errorf("without the option, got %v", err)
-	}
-	_, err := plan.with(t.Context(), []sheet.Flag{{Name: FlagAccounts, Value: "use"}}, false, olderFrontEnd{m})
-	if dems.CodeOf(err) != dems.UpgradeRequired {
-		t.Errorf("with the option, got %v, want upgrade_required", err)
+	m := newModel(t)
+	m.run(header + chess)
+	m.plan(list.String(), forChess, "column=Email=person")
+	if m.accountSearches != 3 {
+		t.Errorf("got %d searches, want 3", m.accountSearches)
 	}
 }
 

@@ -119,10 +119,10 @@ func (p *Plan) maySkipInvalid() bool {
 // of shown, the plan of her own flags, and would confirm any others blindly. A row with another name and another
 // address is no correction: it would hand that customer's tickets to somebody else.
 func (p *Plan) hasOnlyCorrectionsShownBy(shown *Plan) bool {
-	seen := make(map[sheet.Place]*listedGuest)
+	seen := make(map[sheet.Location]*listedGuest)
 	for _, g := range shown.listed {
 		if g.conflict != "" {
-			seen[g.rows[0].place] = g
+			seen[g.rows[0].location] = g
 		}
 	}
 
@@ -130,7 +130,7 @@ func (p *Plan) hasOnlyCorrectionsShownBy(shown *Plan) bool {
 		if g.conflict == "" {
 			return false
 		}
-		before := seen[g.rows[0].place]
+		before := seen[g.rows[0].location]
 		isSeen := before != nil && before.Name == g.Name && before.Address == g.Address && before.storedID() == g.storedID()
 		return !isSeen || isStranger(g.Contact, g.stored)
 	})

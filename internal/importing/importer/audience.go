@@ -33,7 +33,7 @@ func (p *Plan) noteAffected(step *Step, all *affected) {
 		isNews := func(c Change) bool { return news.IsWorthTelling(c.Field, c.Before, c.After) }
 
 		switch {
-		case p.isOver(p.lastDay(command.Event.ID, new(row.After()))):
+		case p.isOver(dems.LastDayOf(command.Event.ID, new(row.After()))):
 		case row.Expected == dems.Booked || command.Op == dems.BookEvent:
 			all.customers[command.Customer] = true
 		case row.Present.Booked+row.Present.Held+row.Present.Waiting > 0 && slices.ContainsFunc(row.Changes(), isNews):

@@ -10,7 +10,6 @@ import (
 // Audit finds the bookings of an export that were made under other rules, and that import would refuse today.
 type Audit struct {
 	monthlyLimit *int
-	hasOverLimit bool // the cluster's feature level supports overLimit
 
 	rules  map[dems.EventKey]rules // of the events that have bookings
 	event  dems.EventKey           // of the last booking
@@ -53,15 +52,11 @@ type loss struct {
 	first guest
 }
 
-// hasOverLimit reports whether the cluster's feature level supports overLimit. The setting closeAtEnd exists from the
-// same level on. It is the safer test, because the level that a front end reports can lag behind an upgrade.
-func hasOverLimit(settings dems.Settings) bool { return settings.CloseAtEnd != nil }
-
 // NewAudit returns an audit under the settings of a cluster.
 func NewAudit(settings dems.Settings) *Audit {
 	return &Audit{
 		monthlyLimit: settings.MonthlyLimit, rules: make(map[dems.EventKey]rules), seed: maphash.MakeSeed(),
-		abroad: make(map[customerMonth]int), hasOverLimit: hasOverLimit(settings),
+		abroad: make(map[customerMonth]int),
 	}
 }
 
@@ -90,7 +85,7 @@ func (a *Audit) Add(line *dems.ExportLine) {
 		lost = &a.losses[lacksCategory]
 	case int(had.seats)+int(line.Count()) > r.perCustomer:
 		lost = &a.losses[hasTooManySeats]
-		if line.OrderID != "" && a.hasOverLimit {
+		if line.OrderID != "" {
 			lost = &a.losses[isLargeOrder]
 		}
 	case had.hasBooking && line.OrderID == "":

@@ -27,8 +27,7 @@ func (p *Plan) matchBookings() error {
 }
 
 // findBooked sets w.key to the event that the booking fits best, and rejects the row if several fit equally well. If
-// none fits, w stays without an ID, except at a feature level without custom IDs, where it gets the short ID of its
-// slot.
+// none fits, w stays without an ID.
 func (p *Plan) findBooked(w *wish, events []*event) {
 	for _, least := range []fit{exact, covered, completes} {
 		fitting := p.filter(events, func(e *event) bool { return w.fit(e) >= least })
@@ -40,10 +39,6 @@ func (p *Plan) findBooked(w *wish, events []*event) {
 			p.askForID(w, "fits", fitting)
 			return
 		}
-	}
-
-	if !p.options.HasCatalogue() {
-		w.key = w.shortKey()
 	}
 }
 

@@ -20,7 +20,7 @@ type ContactCounts struct {
 
 // ContactChange is a contact as the import would store it. It is only for a preview, and must not be logged.
 type ContactChange struct {
-	sheet.Place
+	sheet.Location
 	Customer      dems.UserID  `json:"customerID"`
 	Outcome       dems.Outcome `json:"outcome"`
 	Name          string       `json:"name,omitzero"`
@@ -67,7 +67,7 @@ func (p *Plan) fateOf(g *listedGuest) contactFate {
 
 // change returns the contact of g after the import. An empty cell keeps the stored value.
 func (g *listedGuest) change() ContactChange {
-	c := ContactChange{Place: g.rows[0].place, Customer: g.customer, Outcome: dems.Created, Conflict: g.conflict}
+	c := ContactChange{Location: g.rows[0].location, Customer: g.customer, Outcome: dems.Created, Conflict: g.conflict}
 	if stored := g.stored; stored != nil {
 		c.Outcome = dems.Updated
 		c.Revision = stored.Revision
@@ -169,5 +169,5 @@ const contactsAtOnce = 256
 // contactFailure returns the error that stops an import. Booking g anyway could send the ticket to another person.
 func contactFailure(g *listedGuest, code string) error {
 	return dems.Errorf(dems.PreconditionFailed, "The contact of %s (%s) was rejected with %s, so nobody was booked. "+
-		"If somebody has changed it during the import, import the file again.", g.customer, g.rows[0].place, code)
+		"If somebody has changed it during the import, import the file again.", g.customer, g.rows[0].location, code)
 }

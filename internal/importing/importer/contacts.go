@@ -7,7 +7,6 @@ import (
 
 	"dems"
 	"dems/internal/contact"
-	"dems/internal/feature"
 	"dems/internal/importing/sheet"
 )
 
@@ -24,10 +23,10 @@ type listedGuest struct {
 }
 
 type guestRow struct {
-	place   sheet.Place
-	index   int
-	event   dems.EventKey
-	orderID string
+	location sheet.Location
+	index    int
+	event    dems.EventKey
+	orderID  string
 }
 
 // Conflict is the reason why a contact is stored only after a confirmation.
@@ -54,19 +53,19 @@ func (p *Plan) storesContacts() bool { return p.options.Contacts && p.reading.Ha
 
 // omitsContacts reports whether the file has names or addresses that the user could store, but has not asked to.
 func (p *Plan) omitsContacts() bool {
-	return !p.options.Contacts && p.reading.HasContacts() && p.options.User.IsManager() && feature.Has(p.options.Level, feature.Contacts)
+	return !p.options.Contacts && p.reading.HasContacts() && p.options.User.IsManager()
 }
 
 // checkContacts returns an error if the user may not store the file's contacts, and notes it if none will be stored.
 func (p *Plan) checkContacts() error {
-	hasLevel, isManager := feature.Has(p.options.Level, feature.Contacts), p.options.User.IsManager()
+	isManager := p.options.User.IsManager()
 
 	switch {
 	case p.storesContacts() && !isManager:
 		return dems.Errorf(dems.ForbiddenRole, "Only managers can import names and addresses.")
 	case p.options.Accounts == Use && !isManager:
 		return dems.Errorf(dems.ForbiddenRole, "Only managers can book rows for existing accounts.")
-	case p.storesContacts() || !hasLevel || !isManager:
+	case p.storesContacts() || !isManager:
 	case p.reading.HasContacts():
 		p.note("names and email addresses are not stored, so these guests cannot be found by name; --contacts stores them")
 	case p.options.Contacts && p.reading.HasBookings():
@@ -109,14 +108,14 @@ func (p *Plan) listGuests() error {
 		switch {
 		case g.merge(row.Contact):
 		case row.Contact.NameIsAdvisory && row.Contact.Address.Canonical == g.Address.Canonical:
-			shared.add(row.Place)
+			shared.add(row.Location)
 		case p.partyOf(row) != nil: // the row has its own seat, as a companion in an order has
-			unnamed.add(row.Place)
+			unnamed.add(row.Location)
 		default:
 			p.rejectSharedID(row, g)
 			continue
 		}
-		g.rows = append(g.rows, guestRow{place: row.Place, index: row.Index, event: event})
+		g.rows = append(g.rows, guestRow{location: row.Location, index: row.Index, event: event})
 	}
 
 	if shared.count > 0 {
@@ -197,10 +196,6 @@ func readContacts(ctx context.Context, cluster Cluster, customers []dems.UserID)
 	stored := make(map[dems.UserID]*dems.Contact)
 	for some := range slices.Chunk(customers, dems.MaxPage) {
 		found, err := cluster.Contacts(ctx, some)
-		if dems.CodeOf(err) == dems.UpgradeRequired { // Options.Level can lag behind an upgrade, so the cluster decides
-			return nil, dems.Errorf(dems.UpgradeRequired, "Storing names and addresses needs level %d: raise the cluster's "+
-				"feature level with demsctl cluster upgrade, or import the file without them.", feature.Contacts.Level())
-		}
 		if err != nil {
 			return nil, err
 		}
@@ -263,7 +258,7 @@ func (p *Plan) noteReplacedGuests() {
 	var replaced rowList
 	for _, g := range p.listed {
 		if p.fateOf(g) == contactWritten && isStranger(g.Contact, g.stored) {
-			replaced.add(g.rows[0].place)
+			replaced.add(g.rows[0].location)
 		}
 	}
 	if replaced.count > 0 {
@@ -279,7 +274,7 @@ func (p *Plan) findMisreadContacts() {
 	for _, g := range p.listed {
 		if conflictCauses[g.conflict] != "" && p.options.ContactChanges == "" && g.mayBeMisread() {
 			g.wasMisread = true
-			misread.add(g.rows[0].place)
+			misread.add(g.rows[0].location)
 		}
 	}
 	if misread.count > 0 {
@@ -309,7 +304,7 @@ func (p *Plan) noteMissedTickets() {
 		}
 
 		if g.stored != nil && g.stored.Undeliverable { // resending would double the messages that are waiting
-			retried.add(g.rows[0].place)
+			retried.add(g.rows[0].location)
 		} else {
 			late.addGuest(g)
 		}
@@ -363,7 +358,7 @@ func (p *Plan) rejectGuest(g *listedGuest, fix *sheet.Flag, cause string) {
 func (p *Plan) rejectRowsOf(g *listedGuest, kind string, fix *sheet.Flag, cause string) {
 	for _, row := range g.rows {
 		p.reject(row.index, &sheet.Problem{
-			Place: row.place, Value: g.customer.String(), Kind: kind, Cause: cause, Fix: fix,
+			Location: row.location, Value: g.customer.String(), Kind: kind, Cause: cause, Fix: fix,
 		})
 	}
 }

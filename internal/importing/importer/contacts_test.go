@@ -47,7 +47,7 @@ func (m *model) Send(_ context.Context, commands iter.Seq[dems.Command]) iter.Se
 }
 
 func newChessClub(t *testing.T) *model {
-	m := newModel(t, 10)
+	m := newModel(t)
 	m.run(header + chess)
 	return m
 }

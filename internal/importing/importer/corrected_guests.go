@@ -145,7 +145,7 @@ func (p *Plan) noteAbsentGuests() error {
 		event := p.eventOf(row)
 		state, isWanted := p.booked[event].get(row.Command.Customer)
 		if list := p.imported.events[event]; list != nil && isWanted && !state.booked && !row.Cancelled && !p.invalid[row.Index] {
-			list.added.add(row.Place)
+			list.added.add(row.Location)
 		}
 	}
 
@@ -193,11 +193,11 @@ type rowList struct {
 	first []string
 }
 
-func (l *rowList) add(place sheet.Place) { l.addText(place.String()) }
+func (l *rowList) add(location sheet.Location) { l.addText(location.String()) }
 
 // addGuest adds the first row of g with the customer ID, for advice that needs the ID.
 func (l *rowList) addGuest(g *listedGuest) {
-	l.addText(fmt.Sprintf("%s (%s)", g.rows[0].place, g.storedID()))
+	l.addText(fmt.Sprintf("%s (%s)", g.rows[0].location, g.storedID()))
 }
 
 func (l *rowList) addText(text string) {

@@ -31,7 +31,7 @@ func TestChangedTypeIsReportedAsSimilar(t *testing.T) {
 		{name: "only the same slot", before: "TORE040331" + talk, after: "TORE040331,Workshop,,,Go,"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			m := newModel(t, 3)
+			m := newModel(t)
 			m.expect(columns+test.before, "created", "add-types")
 
 			want := "created"
@@ -47,7 +47,7 @@ func TestChangedTypeKeepsTheAdviceForMovedShows(t *testing.T) {
 	for name, date := range map[string]string{"before the moved show": "2031-03-03", "after it": "2031-03-05"} {
 		t.Run(name, func(t *testing.T) {
 			file := "type,date,time,title\nseminar,2031-03-04,19:00,Chess\nconference," + date + ",18:00,Go\n"
-			m := newModel(t, 3)
+			m := newModel(t)
 			m.expect(file, "created", "ids=own")
 
 			plan := m.plan(strings.NewReplacer("19:00", "19:30", "conference", "seminar").Replace(file))
@@ -70,7 +70,7 @@ func TestDoubtfulRowNeverDuplicatesMovedShows(t *testing.T) {
 		{name: "nothing has moved", rows: chess + "2031-03-05,20:00,Quiz,West", want: "similar=add"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			m := newModel(t, 3)
+			m := newModel(t)
 			m.run(header + chess + film)
 			m.bookAll()
 
@@ -115,7 +115,7 @@ func TestAdvisedColumnsForGeneratedIDs(t *testing.T) {
 		{name: "too few columns", list: guestList, importedBy: both, given: address, want: names},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			m := newModel(t, 3)
+			m := newModel(t)
 			m.run(header + chess)
 			if test.importedBy != nil {
 				m.expect(guestList, "booked", byColumns(test.importedBy...)...)
@@ -139,7 +139,7 @@ func TestAdvisedColumnsForGeneratedIDs(t *testing.T) {
 
 func TestSharedAddressBooksNobodyTwice(t *testing.T) {
 	const columns, ann, partner = "Name,Email\n", "Ann Lee,lee@example.org\n", "Cy Lee,lee@example.org\n"
-	m := newModel(t, 3)
+	m := newModel(t)
 	m.run(header + chess)
 	m.expect(columns+ann, "booked", byColumns("Email")...)
 
@@ -155,7 +155,7 @@ func TestSharedAddressBooksNobodyTwice(t *testing.T) {
 }
 
 func TestGuestsWhoLeftTheFileAreListed(t *testing.T) {
-	m := newModel(t, 3)
+	m := newModel(t)
 	m.run(header + chess)
 	m.run(guestList, byColumns("Surname")...)
 	booked := m.guests[m.keys()[0]]

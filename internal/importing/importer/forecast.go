@@ -37,7 +37,7 @@ func (p *Plan) try(hasBlank bool) (*Forecast, error) {
 
 	for _, group := range p.Problems.Groups { // only --skip-invalid causes these, so the first run has not named them
 		if first := group.Examples[0]; first.Kind == kindParty && forecast.Refusal == "" {
-			forecast.Refusal = fmt.Sprintf("%s: %s", first.Place, first.Cause)
+			forecast.Refusal = fmt.Sprintf("%s: %s", first.Location, first.Cause)
 		}
 	}
 
@@ -49,7 +49,7 @@ func (p *Plan) try(hasBlank bool) (*Forecast, error) {
 // Refused implements Listener.
 func (t *Forecast) Refused(row Step, code, detail string) error {
 	if t.Refusal == "" {
-		t.Refusal = fmt.Sprintf("%s: %s: %s", row.Place, code, detail)
+		t.Refusal = fmt.Sprintf("%s: %s: %s", row.Location, code, detail)
 	}
 	t.lacksCategory = t.lacksCategory || code == dems.UnknownCategory.String()
 	t.lacksEvent = t.lacksEvent || code == dems.EventNotFound.String()
@@ -64,22 +64,22 @@ func (t *Forecast) Planned(row Step) error {
 
 	c, after := &row.Command, row.After()
 	parts := []string{cmp.Or(c.Event.String(), c.Op.String())}
-	switch place := dems.PlaceOf(c.Event.ID, &after); {
+	switch start := dems.StartOf(c.Event.ID, &after); {
 	case c.Customer.Valid() && t.hasBlank:
 		parts = []string{t.plan.DescribeSeats(c.Event, c.Party) + " for " + c.Customer.String()}
 	case c.Customer.Valid():
 		parts = []string{t.plan.DescribeSeats(c.Event, c.Party) + " for " + c.Customer.String(), "at " + c.Event.String()}
-	case place.Date.Valid():
+	case start.Date.Valid():
 		parts = []string{describe(after.Title, after.StartTime, after.Venue)}
 		if !t.hasBlank {
-			parts = append(parts, "on "+when.Midnight(place.Date).Format("Monday, 2 January 2006"))
+			parts = append(parts, "on "+when.Midnight(start.Date).Format("Monday, 2 January 2006"))
 		}
 		if end := strings.TrimSpace(after.EndDate.String() + " " + after.EndTime.String()); end != "" && !t.hasBlank {
 			parts = append(parts, "until "+end)
 		}
 	}
 
-	t.First = fmt.Sprintf("%s is %s", row.Place, strings.Join(parts, ", "))
+	t.First = fmt.Sprintf("%s is %s", row.Location, strings.Join(parts, ", "))
 	return nil
 }
 

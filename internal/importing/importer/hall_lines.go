@@ -15,7 +15,7 @@ import (
 // targetOfLine returns the target of a line that sets the seats of an event in the manager's city, or nil.
 func (p *Plan) targetOfLine(row *sheet.Row) *target {
 	c := &row.Command
-	if c.Op != dems.AddEvent || !p.manages(c.Event.ID.City) || !p.options.HasSeating() {
+	if c.Op != dems.AddEvent || !p.manages(c.Event.ID.City) {
 		return nil
 	}
 
@@ -123,7 +123,7 @@ func (p *Plan) followLine(ctx context.Context, cluster Cluster, t *target, c *de
 
 	after := dems.EventView{Key: t.key, Capacity: t.capacity, Details: &dems.Details{Plan: id}}
 	after.Details.Categories = p.noteHall(t, &before, id, given)
-	if !t.hasCapacity && !p.liftsCapacity(&before, p.halls.layouts[before.Details.Plan], p.halls.layouts[id]) {
+	if !t.hasCapacity && !liftsCapacity(&before, p.halls.layouts[before.Details.Plan], p.halls.layouts[id]) {
 		after.Capacity, after.CapacityFollows = before.Capacity, before.CapacityFollows
 	}
 	events.put(pack(after))

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/seating"
 )
 
@@ -83,7 +82,7 @@ func (p *Plan) noteHall(t *target, before *dems.EventView, id dems.PlanID, given
 	if categories == "" {
 		categories, replaced = before.Details.Categories, former
 	}
-	categories, _ = l.addCategories(categories, replaced, p.hasUshering())
+	categories, _ = l.addCategories(categories, replaced)
 	if note := CountedNote(id, l.plan(), categories); l != nil && t.changesSeats && note != "" {
 		p.note("%s", note)
 	}
@@ -103,21 +102,13 @@ func (p *Plan) capacityNote(t *target, before *dems.EventView, former, l *layout
 		return UnsoldNote(t.capacity, l.plan(), categories)
 	case t.hasCapacity || before.Capacity == 0 || before.CapacityFollows:
 		return ""
-	case p.liftsCapacity(before, former, l):
+	case liftsCapacity(before, former, l):
 		return LiftedNote(before.Capacity, l.plan().SeatsWithin(categories.All()))
-	case !feature.Has(p.options.Level, feature.StatedCapacity): // at this level, an automatic capacity is not marked
-		return ""
 	}
 	return UnsoldNote(before.Capacity, l.plan(), categories)
 }
 
 // liftsCapacity reports whether replacing the layout former with l makes the event's capacity automatic.
-func (p *Plan) liftsCapacity(before *dems.EventView, former, l *layout) bool {
-	switch {
-	case l == nil || l == former:
-		return false
-	case feature.Has(p.options.Level, feature.StatedCapacity):
-		return before.Capacity >= former.plan().SeatsWithin(before.Details.Categories.All())
-	}
-	return p.limitOf(before) == 0
+func liftsCapacity(before *dems.EventView, former, l *layout) bool {
+	return l != nil && l != former && before.Capacity >= former.plan().SeatsWithin(before.Details.Categories.All())
 }

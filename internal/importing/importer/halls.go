@@ -42,22 +42,9 @@ func (p *Plan) layoutAfter(key dems.EventKey) *layout {
 	return p.halls.layouts[p.halls.current[key]]
 }
 
-// limitOf returns the capacity of an event if that is below the sum of its categories or places, or else 0.
-func (p *Plan) limitOf(event *dems.EventView) uint32 {
-	seats := p.halls.layouts[event.Details.Plan].plan().SeatsWith(event.Details.Categories.All())
-	if event.Capacity < seats {
-		return event.Capacity
-	}
-	return 0
-}
-
 // readHalls reads the layouts that the rows need. For a dry run that counts seats (p.ledger is not nil), it also reads
 // which numbered seats are taken.
 func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
-	if !p.options.HasSeating() {
-		return nil
-	}
-
 	own, foreign := p.findHalls()
 	for _, id := range slices.Collect(maps.Keys(p.halls.layouts)) {
 		if !p.manages(id.City()) {

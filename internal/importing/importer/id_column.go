@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/importing/sheet"
 )
 
@@ -76,7 +75,7 @@ func (p *Plan) isBookedByColumn(ctx context.Context, cluster Cluster, column *sh
 
 	var booked []dems.UserID
 	err = cluster.Ask(ctx, questions, func(question *dems.Command, _ *Answer) { booked = append(booked, question.Customer) })
-	if err != nil || !p.options.User.IsManager() || !feature.Has(p.options.Level, feature.Contacts) {
+	if err != nil || !p.options.User.IsManager() {
 		return len(booked) > 0, err
 	}
 

@@ -37,8 +37,8 @@ func fold(text string) string {
 
 // target is a row with the event that it is about. A plan has one for each event row, so it is kept small.
 type target struct {
-	index int
-	place sheet.Place
+	index    int
+	location sheet.Location
 
 	key         dems.EventKey // without an ID until the event is known
 	named       bool          // the row itself determines the ID
@@ -63,7 +63,7 @@ func (p *Plan) targetOf(row *sheet.Row) target {
 		closes = row.Details.Closes.UnixMilli()
 	}
 	return target{
-		closes: closes, index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
+		closes: closes, index: row.Index, location: row.Location, key: key, named: key.ID.Valid(),
 		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0 || row.Command.CapacityFollows,
 		capacity: stated, end: p.endingOf(row), hasPlan: row.Details.Plan != "",
 		isDescribed:  row.Details.Title != "" || row.Details.StartTime != 0,
@@ -173,12 +173,12 @@ func newEvent(view dems.EventView) *event {
 	details := view.Details
 	return &event{
 		EventView: view, day: dayOf(view),
-		identity: identity{slot: view.Place().Slot, start: details.StartTime, title: fold(details.Title), venue: fold(details.Venue)},
+		identity: identity{slot: view.Start().Slot, start: details.StartTime, title: fold(details.Title), venue: fold(details.Venue)},
 	}
 }
 
 func dayOf(view dems.EventView) day {
-	return day{view.Key.TypeString(), view.Key.ID.City, view.Place().Date}
+	return day{view.Key.TypeString(), view.Key.ID.City, view.Start().Date}
 }
 
 // isBare reports whether the event has neither a title nor a start time, so that only its slot identifies it.

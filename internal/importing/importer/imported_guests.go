@@ -156,8 +156,8 @@ func (p *Plan) requireKnownColumns(people *sheet.People) {
 // refuseHeader blocks the import. fix may be nil.
 func (p *Plan) refuseHeader(fix *sheet.Flag, cause string) {
 	table := p.Tables()[0]
-	header := sheet.Place{Sheet: table.Sheet, Row: table.Row}
-	p.Problems.Headers = append(p.Problems.Headers, &sheet.Problem{Place: header, Fix: fix, Cause: cause})
+	header := sheet.Location{Sheet: table.Sheet, Row: table.Row}
+	p.Problems.Headers = append(p.Problems.Headers, &sheet.Problem{Location: header, Fix: fix, Cause: cause})
 }
 
 // without returns the flags that are not in others.

@@ -22,7 +22,6 @@ import (
 // model is a cluster that does every step.
 type model struct {
 	t      rapid.TB
-	level  uint8
 	types  []dems.NamedType
 	events map[dems.EventKey]dems.EventView
 	guests map[dems.EventKey][]dems.UserID
@@ -31,9 +30,9 @@ type model struct {
 	accountSearches int
 }
 
-func newModel(t rapid.TB, level uint8) *model {
+func newModel(t rapid.TB) *model {
 	return &model{
-		t: t, level: level, events: map[dems.EventKey]dems.EventView{}, guests: map[dems.EventKey][]dems.UserID{},
+		t: t, events: map[dems.EventKey]dems.EventView{}, guests: map[dems.EventKey][]dems.UserID{},
 		contacts: map[dems.UserID]dems.Contact{},
 	}
 }
@@ -51,7 +50,7 @@ func (m *model) Read(_ context.Context, query Query, each func(dems.ExportLine) 
 
 	for _, key := range keys {
 		event, exists := m.events[key]
-		days, date := query.Days[key.ID.City], event.Place().Date
+		days, date := query.Days[key.ID.City], event.Start().Date
 		isOnOtherDay := len(query.Days) > 0 && (date.Compare(days.From) < 0 || date.Compare(days.Until) > 0)
 		if !exists || isOnOtherDay {
 			continue
@@ -71,7 +70,9 @@ func (m *model) Read(_ context.Context, query Query, each func(dems.ExportLine) 
 func (m *model) Ask(_ context.Context, questions []dems.Command, found func(*dems.Command, *Answer)) error {
 	for _, question := range questions {
 		if question.Op == dems.GetBooking && slices.Contains(m.guests[question.Event], question.Customer) {
-			found(&question, new(Answer))
+			var answer Answer
+			answer.Booking.Tickets = slices.Grow(answer.Booking.Tickets, 1)[:1] // one plain seat
+			found(&question, &answer)
 		}
 	}
 	return nil
@@ -104,7 +105,7 @@ func (m *model) must(err error) {
 func (m *model) plan(table string, flags ...string) *Plan {
 	var options Options
 	options.User, _ = dems.ParseUserID("TORM0001")
-	options.Catalogue, options.Level = dems.Catalogue{Cities: dems.DefaultCities(), Types: m.types}, m.level
+	options.Catalogue = dems.Catalogue{Cities: dems.DefaultCities(), Types: m.types}
 	options.CityNamed = func(name string) (dems.City, error) { return dems.City{}, fmt.Errorf("%q is not a city", name) }
 
 	for _, flag := range flags {
@@ -169,7 +170,6 @@ func TestWhichEventARowIs(t *testing.T) {
 	for _, test := range []struct {
 		name, before string
 		booked       bool
-		level        uint8
 		rows, flag   string
 		want         string
 	}{
@@ -199,12 +199,8 @@ func TestWhichEventARowIs(t *testing.T) {
 			want: "problems: a short ID cannot move to another slot"},
 		{name: "update an own event", before: chess + film, rows: "2031-03-04,16:30,Chess club,East", flag: "similar=update",
 			want: "updated " + ownChess},
-
-		{name: "level 2", level: 2, before: chess, rows: film, want: "updated TORE040331"},
-		{name: "level 2, booked", level: 2, before: chess, booked: true, rows: film, want: "upgrade_required"},
-		{name: "level 2, two for a slot", level: 2, rows: chess + film, want: "problems: a second one needs level 3"},
 	} {
-		m := newModel(t, cmp.Or(test.level, 3))
+		m := newModel(t)
 		m.run(header + test.before)
 		if test.booked {
 			m.bookAll()
@@ -226,7 +222,7 @@ func (m *model) expect(table, want string, flags ...string) {
 }
 
 func TestEventThatHasMovedIsNotReplaced(t *testing.T) {
-	m := newModel(t, 3)
+	m := newModel(t)
 	m.run(header+chess, "ids=own")
 	id := m.keys()[0].ID.String()
 
@@ -237,7 +233,7 @@ func TestEventThatHasMovedIsNotReplaced(t *testing.T) {
 }
 
 func TestEndDateFollowsTheFile(t *testing.T) {
-	m := newModel(t, 3)
+	m := newModel(t)
 	const table = "title,start,end\nFair,2031-03-04 20:00,"
 
 	for _, step := range [][2]string{
@@ -249,13 +245,10 @@ func TestEndDateFollowsTheFile(t *testing.T) {
 		}
 		m.expect(table+step[0], "unchanged")
 	}
-
-	newModel(t, 2).expect(table+"2031-03-05 01:00", "created")
-	newModel(t, 2).expect(table+"2031-03-06 17:00", "upgrade_required")
 }
 
 func TestBookingsFindTheirEvents(t *testing.T) {
-	m := newModel(t, 3)
+	m := newModel(t)
 	m.run(header + chess + "2031-03-04,18:00,Film night,West\n2031-03-05,9:00,Yoga,\n")
 	const bookings = "customer,date,time,title\n"
 
@@ -275,7 +268,7 @@ func TestAdviceNamesEveryFlag(t *testing.T) {
 		"id,type,seats," + header + "a7,seminar,3," + chess + "b8,seminar,3," + chess: "column=id=eventID",
 		"type,seats,room," + header + "seminar,3,2," + chess:                          "column=room=ignore",
 	} {
-		m := newModel(t, 3)
+		m := newModel(t)
 		advice, err := m.plan(table).Advise(t.Context(), m)
 		m.must(err)
 
@@ -300,7 +293,7 @@ func TestAdviceForCaptionsInTheTypeColumn(t *testing.T) {
 		"date,seats,type,artist\n2031-03-04,3,Concert,The Band\n":              "column=artist=title add-types=",
 		"eventID,seats,type\nTORM040331,3,Play\n":                              "add-types=",
 	} {
-		m := newModel(t, 3)
+		m := newModel(t)
 		advice, err := m.plan(table).Advise(t.Context(), m)
 		m.must(err)
 
@@ -318,7 +311,7 @@ func TestAdviceForCaptionsInTheTypeColumn(t *testing.T) {
 }
 
 func TestNewDateWithTheOldClosingTimeIsNoted(t *testing.T) {
-	m := newModel(t, 3)
+	m := newModel(t)
 	m.run("eventID,date,closes\nhamlet,2031-03-04,2031-03-04T18:00:00Z")
 
 	for table, want := range map[string]bool{
@@ -337,7 +330,7 @@ func TestNewDateWithTheOldClosingTimeIsNoted(t *testing.T) {
 func TestProblemsAreGroupedByCause(t *testing.T) {
 	table := "event,type,seats\nTORM040331,Gig,lots\n" + strings.Repeat("TORM040331,Film,3\n", 20) + "TORM040331,Talk,3\n"
 
-	newModel(t, 3).expect(table, `problems: row 2, column type, value "Gig": the cluster has no such type; --add-types adds it
+	newModel(t).expect(table, `problems: row 2, column type, value "Gig": the cluster has no such type; --add-types adds it
   22 rows have this cause: also row 3 "Film", row 4, row 5, row 6, row 7, row 8, row 9, row 10, row 11, row 23 "Talk", and 11 more
 row 2, column seats, value "lots": enter a whole number from 1 to 1000000`)
 }
@@ -359,7 +352,7 @@ func drawTable(t *rapid.T) string {
 
 func TestImportingAgainChangesNothingAndReplacesNoEvent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := newModel(t, 3)
+		m := newModel(t)
 
 		for range 4 {
 			table := drawTable(t)
@@ -418,7 +411,7 @@ func (r *queryRecorder) Read(ctx context.Context, query Query, each func(dems.Ex
 }
 
 func TestShortTableReadsOnlyWhatItTouches(t *testing.T) {
-	cluster, season := &queryRecorder{model: newModel(t, 3)}, "date,time,title\n"
+	cluster, season := &queryRecorder{model: newModel(t)}, "date,time,title\n"
 	for day := range 300 {
 		season += time.Date(2031, 1, 1+day, 0, 0, 0, 0, time.UTC).Format(time.DateOnly) + ",19:30,Hamlet\n"
 	}
@@ -463,7 +456,7 @@ func TestLongTableAsksForAllEvents(t *testing.T) {
 			table += fmt.Sprintf("e%d,2031-03-04\n", row)
 		}
 
-		cluster := &queryRecorder{model: newModel(t, 3)}
+		cluster := &queryRecorder{model: newModel(t)}
 		cluster.run(table)
 		plan := cluster.plan(table, "type=seminar")
 		plan, err := plan.with(t.Context(), nil, false, cluster)
@@ -482,7 +475,7 @@ func TestKeysOfOtherEventsAreNotAdvisedAsIDs(t *testing.T) {
 	const table = "id,type,seats," + header + "a7,seminar,3," + chess + "b8,seminar,3," + chess
 
 	for title, wantsIDs := range map[string]bool{"chess  club": true, "Film night": false} {
-		m := newModel(t, 3)
+		m := newModel(t)
 		m.expect("eventID,date,title\na7,2031-05-01,"+title, "created TOR:a7")
 		advice, err := m.plan(table).Advise(t.Context(), m)
 		m.must(err)
@@ -495,7 +488,7 @@ func TestKeysOfOtherEventsAreNotAdvisedAsIDs(t *testing.T) {
 }
 
 func TestKeysUnderForeignHeadingsTellDoublesApart(t *testing.T) {
-	m := newModel(t, 3)
+	m := newModel(t)
 	plan := m.plan("Tunnus,"+header+"4711,"+chess+"4790,"+chess, "type=seminar", "capacity=9")
 	advice, err := plan.Advise(t.Context(), m)
 	m.must(err)
@@ -506,7 +499,7 @@ func TestKeysUnderForeignHeadingsTellDoublesApart(t *testing.T) {
 }
 
 func TestLaterRefusalOfAGuestIsNamed(t *testing.T) {
-	m := newModel(t, 3)
+	m := newModel(t)
 	m.run(header + chess)
 
 	m.expect("customer,RSVP\n17,Yes\n17,No", `problems: row 2, value "TORC:17": row 3 says that this guest is not coming`,

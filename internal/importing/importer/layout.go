@@ -134,10 +134,9 @@ func (l *layout) complete(item *dems.Item) (unknown string) {
 	return ""
 }
 
-// addCategories returns categories with those of l added, and those of the layout replaced removed. With keepsLimits, a
-// category that is limited to fewer seats than it has places keeps that limit. It reports false if there are too many
-// categories.
-func (l *layout) addCategories(categories dems.Categories, replaced *layout, keepsLimits bool) (dems.Categories, bool) {
+// addCategories returns categories with those of l added, and those of the layout replaced removed. A category that is
+// limited to fewer seats than it has places keeps that limit. It reports false if there are too many categories.
+func (l *layout) addCategories(categories dems.Categories, replaced *layout) (dems.Categories, bool) {
 	var text strings.Builder
 	for name, seats := range categories.All() {
 		if !l.has(name) && !replaced.has(name) {
@@ -146,10 +145,7 @@ func (l *layout) addCategories(categories dems.Categories, replaced *layout, kee
 	}
 	if l != nil && !l.has("") {
 		for _, c := range l.Categories() {
-			if keepsLimits {
-				c.Places = c.Limited(categories.All(), replaced.plan())
-			}
-			fmt.Fprintf(&text, "%s=%d,", c.Name, c.Places)
+			fmt.Fprintf(&text, "%s=%d,", c.Name, c.Limited(categories.All(), replaced.plan()))
 		}
 	}
 	return dems.ParseCategories(text.String())

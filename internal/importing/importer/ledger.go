@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/program/zone"
 	"dems/internal/seating"
 )
@@ -72,7 +71,7 @@ func rulesOf(id dems.EventID, details *dems.Details) rules {
 func (p *Plan) isOnSale(id dems.EventID, r rules) bool {
 	now := p.options.Today
 	hasClosed := !r.closes.IsZero() && !now.Before(r.closes)
-	hasEnded := p.options.Catalogue.Settings.ClosesWhenOver() && p.isOver(p.lastDay(id, r.dates.details()))
+	hasEnded := p.options.Catalogue.Settings.ClosesWhenOver() && p.isOver(dems.LastDayOf(id, r.dates.details()))
 	return !now.Before(r.opens) && !hasClosed && !hasEnded && !p.isClosedAtEnd(id, r)
 }
 
@@ -81,7 +80,7 @@ func (p *Plan) isClosedAtEnd(id dems.EventID, r rules) bool {
 	// No time zone is further ahead of UTC, so the zone need not be loaded for an event that ends later than that.
 	const earliestZone = 14 * time.Hour
 	now, name := p.options.Today, p.options.Catalogue.Zone(id.City)
-	localEnd := p.options.EndRule().LocalEnd(id, r.dates.details())
+	localEnd := dems.LocalEndOf(id, r.dates.details())
 	if !p.options.Catalogue.Settings.ClosesAtEnd() || name == "" || !r.closes.IsZero() || localEnd.Sub(now) > earliestZone {
 		return false
 	}
@@ -121,9 +120,6 @@ func newStock(view dems.EventView) *stock {
 
 // monthlyLimit returns in how many events of a month a customer may have seats outside the home city, or nil.
 func (p *Plan) monthlyLimit() *int {
-	if !p.options.HasCatalogue() {
-		return dems.DefaultSettings().MonthlyLimit
-	}
 	return p.options.Catalogue.Settings.MonthlyLimit
 }
 
@@ -199,13 +195,11 @@ func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 		}
 	}
 
-	next, code, places := s.withLayout(p.halls.layouts[after.Plan], command, &after, p.hasUshering())
+	next, code, places := s.withLayout(p.halls.layouts[after.Plan], command, &after)
 	if code != dems.OK {
 		return code, places
 	}
-	if feature.Has(p.options.Level, feature.StatedCapacity) {
-		s.follow(&next, command)
-	}
+	s.follow(&next, command)
 
 	next.capacity = cmp.Or(int(command.Capacity), next.capacity)
 	if next.capacity < s.taken {
@@ -333,8 +327,7 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 		}
 
 		item = insteadOf(hold, item, command)
-		keepsPart := isOrder || feature.Has(p.options.Level, feature.Tickets)
-		isKept = item.Category == hold.Category && (item.Seats == hold.Count() || keepsPart && item.Seats < hold.Count())
+		isKept = item.Category == hold.Category && item.Seats <= hold.Count()
 		add(hold.Category, -int(hold.Count()))
 		l.holds[g], *undo = slices.Delete(slices.Clone(holds), i, i+1), append(*undo, func() { l.holds[g] = holds })
 	}

@@ -24,7 +24,7 @@ func (p *Plan) adviseOnSeats(command *dems.Command, code dems.Code, wanted dems.
 	if s == nil || !refusal.NeedsEvent() {
 		return refusal.Plain
 	}
-	return refusal.With(s.view(wanted.Event), p.options.EndRule(), p.options.Today)
+	return refusal.With(s.view(wanted.Event), p.options.Today)
 }
 
 // view returns the event with the rules and the capacity of the stock.

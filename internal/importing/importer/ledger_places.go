@@ -4,20 +4,14 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/seating"
 )
 
 // This file has what the ledger does about numbered seats.
 
-// hasUshering reports whether the cluster has feature.Ushering, the rules for numbered seats from feature level 5 on.
-func (p *Plan) hasUshering() bool { return feature.Has(p.options.Level, feature.Ushering) }
-
-// withLayout returns a copy of s with the layout l, and with the categories, capacity and blocked places that the event
+// withLayout returns a copy of s with the layout l, and with the categories and blocked places that the event
 // has after command. If the cluster would reject the change, it returns the code and the places at fault.
-func (s *stock) withLayout(
-	l *layout, command *dems.Command, after *dems.Details, hasUshering bool,
-) (stock, dems.Code, dems.PlaceList) {
+func (s *stock) withLayout(l *layout, command *dems.Command, after *dems.Details) (stock, dems.Code, dems.PlaceList) {
 	next := *s
 	next.rules, next.layout = rulesOf(command.Event.ID, after), l
 	if after.Plan != "" && (l == nil || after.Plan.City() != command.Event.ID.City) {
@@ -25,8 +19,15 @@ func (s *stock) withLayout(
 	}
 
 	if l != nil {
-		if code := s.countPlaces(&next, command, hasUshering); code != dems.OK {
-			return next, code, ""
+		replaced := s.layout
+		if command.Patch.Changes(dems.ParamCategories) {
+			replaced = nil
+		}
+
+		var fit bool
+		next.rules.categories, fit = l.addCategories(next.rules.categories, replaced)
+		if !fit {
+			return next, dems.UnknownCategory, ""
 		}
 
 		var lacking dems.PlaceList
@@ -46,8 +47,8 @@ func (s *stock) withLayout(
 	return next, dems.OK, ""
 }
 
-// follow decides whether the capacity of next is automatic, by the rules from feature level 6 on, and calculates it if
-// so. Otherwise next keeps the capacity of s. The caller applies command.Capacity afterwards.
+// follow decides whether the capacity of next is automatic, and calculates it if so. Otherwise next keeps the capacity
+// of s. The caller applies command.Capacity afterwards.
 func (s *stock) follow(next *stock, command *dems.Command) {
 	onSale := func(of *stock) int { return int(of.layout.plan().SeatsWithin(of.rules.categories.All())) }
 	isLifted := next.layout != nil && next.layout != s.layout && s.capacity >= onSale(s)
@@ -57,32 +58,6 @@ func (s *stock) follow(next *stock, command *dems.Command) {
 	if hasSeats := next.layout != nil || next.rules.categories != ""; next.follows && hasSeats {
 		next.capacity = max(onSale(next), s.taken, 1)
 	}
-}
-
-// countPlaces sets the categories and the capacity of next from its layout. s is the stock before command.
-func (s *stock) countPlaces(next *stock, command *dems.Command, hasUshering bool) dems.Code {
-	l, replaced := next.layout, s.layout
-	if command.Patch.Changes(dems.ParamCategories) {
-		replaced = nil
-	}
-
-	var fit bool
-	next.rules.categories, fit = l.addCategories(next.rules.categories, replaced, hasUshering)
-	if !fit {
-		return dems.UnknownCategory
-	}
-
-	followsPlan := s.capacity == int(l.SeatsWithin(s.rules.categories.All()))
-	if command.Patch.Changes(dems.ParamPlan) {
-		followsPlan = !hasUshering || s.capacity >= int(s.layout.plan().SeatsWith(s.rules.categories.All()))
-	}
-	if followsPlan {
-		next.capacity = int(l.SeatsWithin(next.rules.categories.All()))
-	}
-	if command.Capacity == 0 && next.capacity > dems.MaxCapacity {
-		return dems.InvalidCapacity
-	}
-	return dems.OK
 }
 
 // moveInto returns a hall with the layout l in which the same places are taken as in s. If l lacks one of them, or has
@@ -144,19 +119,18 @@ func (p *Plan) placingOf(command *dems.Command, item dems.Item) placing {
 		return placing{}
 	}
 
-	isLocal := p.options.User.City == item.Event.ID.City || !p.hasUshering()
-	byManager := p.options.User.IsManager() && isLocal
+	byManager := p.manages(item.Event.ID.City)
 	for _, hold := range p.ledger.holds[guest{item.Event, command.Customer}] {
 		if hold.OrderID == "" {
-			return s.findPlaces(insteadOf(hold, item, command), &hold, byManager, p.hasUshering())
+			return s.findPlaces(insteadOf(hold, item, command), &hold, byManager)
 		}
 	}
-	return s.findPlaces(item, nil, byManager, p.hasUshering())
+	return s.findPlaces(item, nil, byManager)
 }
 
 // findPlaces is like placingOf for a known stock, which it does not change. hold is the hold that item replaces, or
 // nil.
-func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager, hasUshering bool) placing {
+func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager bool) placing {
 	c := placing{hall: s.hall}
 	var own []seating.Place
 	if hold != nil {
@@ -170,7 +144,7 @@ func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager, hasUsher
 	if item.Places != "" {
 		room += s.pick(&c, item, own, byManager)
 	} else if s.layout.has(item.Category) {
-		c.taken = choose(s.hall.Chooser(hasUshering), item, own)
+		c.taken = choose(seating.Usher{Hall: s.hall}, item, own)
 		if c.taken == nil {
 			c.code = dems.NotTogether
 		}
@@ -209,13 +183,13 @@ func (s *stock) pick(c *placing, item dems.Item, own []seating.Place, byManager 
 }
 
 // choose returns the best places for item, or nil. own are the places of the hold that item confirms, if any.
-func choose(chooser seating.Chooser, item dems.Item, own []seating.Place) []seating.Place {
+func choose(usher seating.Usher, item dems.Item, own []seating.Place) []seating.Place {
 	size := int(item.Seats)
 	switch len(own) {
 	case size:
 		return own
 	case 0:
-		return chooser.Best(item.Category, size, false)
+		return usher.Best(item.Category, size, false)
 	}
-	return chooser.BestInstead(own, item.Category, size, false, true)
+	return usher.BestInstead(own, item.Category, size, false, true)
 }

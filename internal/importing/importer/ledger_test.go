@@ -24,7 +24,7 @@ func TestDryRunHasEveryRefusalOfItsOperations(t *testing.T) {
 	elsewhere := []dems.Code{
 		dems.ForbiddenRole, dems.ForbiddenCity, dems.ForbiddenCustomer, // Command.Permit finds these
 		dems.TooManyHolds, dems.OrderNotFound, dems.AlreadyCheckedIn, // a table holds, takes over and cancels nothing
-		dems.PreconditionFailed, dems.IdempotencyKeyReused, dems.CommandFailed, // only the run shows these
+		dems.PreconditionFailed, dems.IdempotencyKeyReused, dems.CommandFailed, dems.UpgradeRequired, // only the run shows these
 	}
 	source := strings.ToLower(seatCheckList.ReplaceAllString(sourceOf(t, "*.go"), ""))
 

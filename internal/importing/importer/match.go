@@ -97,10 +97,7 @@ func (p *Plan) isImported(key dems.EventKey) bool {
 
 // rejectSecond rejects the row t, because the row first has already claimed the event key.
 func (p *Plan) rejectSecond(t, first *target, key dems.EventKey) {
-	cause := fmt.Sprintf("%s is also for %s", first.place, key)
-	if !t.named && !p.options.HasCatalogue() {
-		cause += "; a city has one event of a type in each slot of a day, and a second one " + sheet.NeedsCatalogue
-	}
+	cause := fmt.Sprintf("%s is also for %s", first.location, key)
 
 	value := t.date.String()
 	if t.named {
@@ -115,7 +112,7 @@ func (p *Plan) rejectSecond(t, first *target, key dems.EventKey) {
 
 // refuse rejects the row t because of value in column. Problems of the same kind are reported as one group.
 func (p *Plan) refuse(t *target, column, value, kind, cause string) *sheet.Problem {
-	problem := p.reading.Blame(t.place, column, value, cause)
+	problem := p.reading.Blame(t.location, column, value, cause)
 	problem.Kind = kind
 	p.reject(t.index, problem)
 	return problem
@@ -145,7 +142,7 @@ func (m *dayMatcher) rejectDoubles() (problems []*sheet.Problem) {
 	for _, w := range m.rows {
 		if earlier := first[w.identity]; earlier != nil {
 			cause := fmt.Sprintf("%s is for the same event: it has the same date, time, title and venue; "+
-				"remove one row, or give each an eventID", earlier.place)
+				"remove one row, or give each an eventID", earlier.location)
 			problems = append(problems, m.refuseTitle(w, "doubled", cause))
 		} else {
 			first[w.identity] = w
@@ -347,18 +344,9 @@ func (m *dayMatcher) nameNew() {
 		short := w.shortKey()
 		first, present := m.claims.get(short), m.Plan.events.get(short)
 		mayBeShort := short.Valid() && short.IsShort() && !m.options.OwnIDs
-		onlyShort := mayBeShort && !m.options.HasCatalogue()
-
-		// At a feature level without custom IDs, a slot has only one event, and a row may replace it if nobody has
-		// booked it.
-		switch {
-		case mayBeShort && first == nil && present == nil && wanted[w.slot] == 1:
+		if mayBeShort && first == nil && present == nil && wanted[w.slot] == 1 {
 			m.claim(w, short)
-		case onlyShort && first != nil:
-			m.rejectSecond(&w.target, first, short)
-		case onlyShort && (present == nil || !present.event().hasSeatsTaken() && m.options.Similar != Add):
-			m.claim(w, short)
-		default:
+		} else {
 			m.claim(w, m.freeOwnKey(w))
 		}
 	}
@@ -377,7 +365,7 @@ func (m *dayMatcher) freeOwnKey(w *wish) dems.EventKey {
 		}
 
 		if present != nil && m.claims.get(key) == nil {
-			m.note("%s is a new event; %s came from such a row, but has changed since", w.place, present.event())
+			m.note("%s is a new event; %s came from such a row, but has changed since", w.location, present.event())
 		}
 	}
 }

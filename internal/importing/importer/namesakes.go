@@ -37,9 +37,9 @@ func (p *Plan) rejectSharedID(row *sheet.Row, g *listedGuest) {
 	}
 
 	p.reject(row.Index, &sheet.Problem{
-		Place: row.Place, Value: g.customer.String(), Kind: "shared ID", Fix: fix,
+		Location: row.Location, Value: g.customer.String(), Kind: "shared ID", Fix: fix,
 		Cause: fmt.Sprintf("%s has the same customer ID, but another name or address, so the two would become one guest: "+
-			"if they are different people, %s; otherwise, remove the outdated row", g.rows[0].place, remedy),
+			"if they are different people, %s; otherwise, remove the outdated row", g.rows[0].location, remedy),
 	})
 }
 

@@ -40,7 +40,7 @@ func hashOfID(key dems.EventKey) uint64 { return hashOf(dems.EventKey{ID: key.ID
 
 // keepOtherType keeps an event that no row can claim, if it has the date or the ID of a row.
 func (s *eventSearch) keepOtherType(view dems.EventView) error {
-	mayMatter := s.dates[view.Place().Date] || s.ids[hashOfID(view.Key)]
+	mayMatter := s.dates[view.Start().Date] || s.ids[hashOfID(view.Key)]
 	if !mayMatter || !s.manages(view.Key.ID.City) || s.otherTypes.get(view.Key) != nil {
 		return nil
 	}

@@ -53,7 +53,7 @@ type ending struct {
 }
 
 type pastLine struct {
-	place sheet.Place
+	location sheet.Location
 	ending
 }
 
@@ -89,15 +89,11 @@ func (p *Plan) endingOf(row *sheet.Row) ending {
 	if row.LastDay.Compare(details.Date) > 0 {
 		details.EndDate = row.LastDay
 	}
-	// The ID is a placeholder: any custom ID makes lastDay take the date from details.
+	// The ID is a placeholder: any custom ID makes LastDayOf take the date from details.
 	return ending{
-		lastDay:     p.lastDay(dems.EventID{Name: "any"}, &details),
+		lastDay:     dems.LastDayOf(dems.EventID{Name: "any"}, &details),
 		replacesEnd: row.LastDay.Valid() || row.Details.EndDate.Valid(),
 	}
-}
-
-func (p *Plan) lastDay(id dems.EventID, details *dems.Details) dems.Date {
-	return p.options.EndRule().LastDay(id, details)
 }
 
 func (p *Plan) isOver(lastDay dems.Date) bool {
@@ -105,25 +101,25 @@ func (p *Plan) isOver(lastDay dems.Date) bool {
 }
 
 // countPast counts the event of a row if the row puts it into the past. present is nil if the event is new.
-func (p *Plan) countPast(place sheet.Place, key dems.EventKey, end ending, present *packedEvent) {
+func (p *Plan) countPast(location sheet.Location, key dems.EventKey, end ending, present *packedEvent) {
 	if !key.ID.IsOwn() || !p.manages(key.ID.City) {
 		return
 	}
 	if present == nil {
 		if p.isOver(end.lastDay) {
-			p.past.created.add("%s in %s", key, place)
+			p.past.created.add("%s in %s", key, location)
 		}
 		return
 	}
 
 	details := present.view().Details
-	if p.isOver(p.lastDay(key.ID, details)) || details.EndDate.Valid() && !end.replacesEnd {
+	if p.isOver(dems.LastDayOf(key.ID, details)) || details.EndDate.Valid() && !end.replacesEnd {
 		return
 	}
 
 	details.EndDate = dems.Date{}
-	if p.isOver(cmp.Or(end.lastDay, p.lastDay(key.ID, details))) {
-		p.past.moved.add("%s of %s (%s)", key, details.Date, place)
+	if p.isOver(cmp.Or(end.lastDay, dems.LastDayOf(key.ID, details))) {
+		p.past.moved.add("%s of %s (%s)", key, details.Date, location)
 	}
 }
 
@@ -135,7 +131,7 @@ func (p *Plan) seeLine(row *sheet.Row) {
 	}
 
 	details := c.Patch.Apply(dems.Details{})
-	end := ending{lastDay: p.lastDay(c.Event.ID, &details), replacesEnd: c.Patch.Changes(dems.ParamEndDate)}
+	end := ending{lastDay: dems.LastDayOf(c.Event.ID, &details), replacesEnd: c.Patch.Changes(dems.ParamEndDate)}
 	if onlyClearsEnd := end.replacesEnd && !end.lastDay.Valid(); !onlyClearsEnd && !p.isOver(end.lastDay) {
 		return
 	}
@@ -144,7 +140,7 @@ func (p *Plan) seeLine(row *sheet.Row) {
 		p.past.lines = make(map[dems.EventKey]pastLine)
 	}
 	earlier := p.past.lines[c.Event]
-	p.past.lines[c.Event] = pastLine{row.Place, ending{cmp.Or(end.lastDay, earlier.lastDay), end.replacesEnd || earlier.replacesEnd}}
+	p.past.lines[c.Event] = pastLine{row.Location, ending{cmp.Or(end.lastDay, earlier.lastDay), end.replacesEnd || earlier.replacesEnd}}
 }
 
 // countPastLines compares the lines that seeLine has noted with the events of the cluster.
@@ -172,9 +168,9 @@ func (p *Plan) countPastLines(ctx context.Context, cluster Cluster) error {
 		return err
 	}
 
-	byLine := func(a, b dems.EventKey) int { return lines[a].place.Line - lines[b].place.Line }
+	byLine := func(a, b dems.EventKey) int { return lines[a].location.Line - lines[b].location.Line }
 	for _, key := range slices.SortedFunc(maps.Keys(lines), byLine) {
-		p.countPast(lines[key].place, key, lines[key].ending, present.get(key))
+		p.countPast(lines[key].location, key, lines[key].ending, present.get(key))
 	}
 	return nil
 }

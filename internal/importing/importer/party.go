@@ -7,13 +7,12 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/importing/sheet"
 )
 
 // Part is one of the rows of a step, with the seats that it asks for.
 type Part struct {
-	sheet.Place
+	sheet.Location
 	Index int // of the row
 	dems.Item
 
@@ -36,7 +35,7 @@ type party struct {
 
 	present  []dems.Item // the order as the cluster has it
 	isHeld   bool        // the order in the cluster is held
-	revision uint64      // of the order in the cluster; 0 if there is none, and below feature level 4
+	revision uint64      // of the order in the cluster; 0 if there is none
 }
 
 // partyKey identifies a party. event and category are set only if orderID is empty.
@@ -101,12 +100,12 @@ func (p *Plan) join(row *sheet.Row) {
 		p.types.areAsked = true
 	}
 	if row.LacksOrder && isAnswer(row) && joined.has(item) { // a form may have been sent twice
-		p.note("%s has the same guest and ticket type as an earlier row, so its seats are added to that row's", row.Place)
+		p.note("%s has the same guest and ticket type as an earlier row, so its seats are added to that row's", row.Location)
 	}
 
 	joined.isExported = joined.isExported || row.Exported
 	joined.isImplied = joined.isImplied || row.LacksOrder
-	joined.parts = append(joined.parts, Part{Place: row.Place, Index: row.Index, Item: item, ticket: command.Ticket})
+	joined.parts = append(joined.parts, Part{Location: row.Location, Index: row.Index, Item: item, ticket: command.Ticket})
 	joined.seconds = max(joined.seconds, command.Seconds)
 	p.orders = p.orders || key.orderID != ""
 }
@@ -130,7 +129,7 @@ func (p *Plan) rejectBrokenParties() {
 
 	isInvalid := func(part Part) bool { return p.invalid[part.Index] }
 	var broken []*party
-	causes := make(map[*party]sheet.Place)
+	causes := make(map[*party]sheet.Location)
 
 	for key, candidate := range p.parties {
 		suspects := candidate.parts
@@ -139,7 +138,7 @@ func (p *Plan) rejectBrokenParties() {
 		}
 
 		if at := slices.IndexFunc(suspects, isInvalid); at >= 0 {
-			broken, causes[candidate] = append(broken, candidate), suspects[at].Place
+			broken, causes[candidate] = append(broken, candidate), suspects[at].Location
 		}
 	}
 	slices.SortFunc(broken, func(a, b *party) int { return a.parts[0].Index - b.parts[0].Index })
@@ -149,7 +148,7 @@ func (p *Plan) rejectBrokenParties() {
 		for _, part := range b.parts {
 			if !isInvalid(part) {
 				value := cmp.Or(b.orderID, b.customer.String())
-				p.reject(part.Index, &sheet.Problem{Place: part.Place, Value: value, Kind: kindParty, Cause: cause})
+				p.reject(part.Index, &sheet.Problem{Location: part.Location, Value: value, Kind: kindParty, Cause: cause})
 			}
 		}
 	}
@@ -158,7 +157,7 @@ func (p *Plan) rejectBrokenParties() {
 // orderQuestions returns a getOrder for each order.
 func (p *Plan) orderQuestions() (questions []dems.Command) {
 	for key, asked := range p.parties {
-		if key.orderID != "" && p.options.HasOrders() && !p.invalid[asked.parts[0].Index] {
+		if key.orderID != "" && !p.invalid[asked.parts[0].Index] {
 			questions = append(questions,
 				dems.Command{Op: dems.GetOrder, Customer: key.customer, Party: dems.Party{OrderID: key.orderID}})
 		}
@@ -217,10 +216,10 @@ func (o *party) items() (items []dems.Item) {
 
 // partyStep returns the step of a party.
 func (p *Plan) partyStep(o *party) Step {
-	step := Step{Place: o.parts[0].Place, Index: o.parts[0].Index, Parts: o.parts, Expected: dems.Booked}
+	step := Step{Location: o.parts[0].Location, Index: o.parts[0].Index, Parts: o.parts, Expected: dems.Booked}
 	step.categoryFlag = p.reading.CategoryFlag
 	step.lacksCategory = p.reading.LacksCategory
-	step.mayExceedLimit = !p.options.OverLimit && p.options.User.IsManager() && hasOverLimit(p.options.Catalogue.Settings)
+	step.mayExceedLimit = !p.options.OverLimit && p.options.User.IsManager()
 	step.Command = dems.Command{Op: dems.BookEvent, Customer: o.customer, Party: dems.Party{OrderID: o.orderID}}
 
 	lost := o.refusal
@@ -233,7 +232,7 @@ func (p *Plan) partyStep(o *party) Step {
 			if unknown := p.layoutAfter(part.Event).complete(&part.Item); unknown != "" && lost == nil {
 				lost = &dems.Error{Code: dems.UnknownPlace, Detail: fmt.Sprintf(
 					"The seating plan has no seat %q, which %s specifies, "+
-						"or has it in several sections.", unknown, part.Place)}
+						"or has it in several sections.", unknown, part.Location)}
 			}
 			p.keptBytes += len(part.Places)
 		}
@@ -246,7 +245,7 @@ func (p *Plan) partyStep(o *party) Step {
 		}
 		if !part.Event.ID.Valid() && lost == nil {
 			lost = p.wishes[part.Index].noEvent()
-			lost.Detail = part.Place.String() + ": " + lost.Detail
+			lost.Detail = part.Location.String() + ": " + lost.Detail
 		}
 	}
 
@@ -262,9 +261,8 @@ func (p *Plan) partyStep(o *party) Step {
 		p.compareBooking(&step)
 	default:
 		p.compareOrder(o, &step, items)
-		if feature.Has(p.options.Level, feature.Tickets) { // putOrder replaces all items, and could undo a refund or sale
-			step.Command.If = dems.Precondition{Revision: o.revision, Absent: o.present == nil}
-		}
+		// putOrder replaces all items, so without a condition it could undo a refund or a sale.
+		step.Command.If = dems.Precondition{Revision: o.revision, Absent: o.present == nil}
 	}
 
 	if !step.Unchanged && step.Refusal == nil {
@@ -280,7 +278,7 @@ func (p *Plan) partyStep(o *party) Step {
 
 		step.Refusal = p.checkListed(checked...)
 		if step.Refusal == nil {
-			step.Refusal = p.foresee(&step, nil, added)
+			step.Refusal = p.foresee(&step, added)
 		}
 	}
 	return step
@@ -373,7 +371,7 @@ func (s *Step) Split() iter.Seq[Step] {
 
 		for _, part := range s.Parts {
 			row := *s
-			row.Place = part.Place
+			row.Location = part.Location
 			row.Index = part.Index
 			row.Parts = nil
 			row.Command.Event = part.Event
@@ -415,7 +413,7 @@ func (s *Step) Explain(code dems.Code, detail string, item *int) string {
 	items := s.Command.OrderItems()
 	for _, part := range s.Parts {
 		if item != nil && indexOfItem(items, part.Item) == *item {
-			return detail + ", because of " + part.Place.String() + "."
+			return detail + ", because of " + part.Location.String() + "."
 		}
 	}
 	return detail + "."

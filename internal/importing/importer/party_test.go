@@ -31,23 +31,21 @@ func (c withOrder) Ask(_ context.Context, questions []dems.Command, found func(*
 func TestOrderIsPutOnceAndOnlyAsItWasRead(t *testing.T) {
 	const table = "eventID,customerID,orderID\nTORM050331,TORC0001,old\nTORM050331,TORC0002,new\nTORM060331,TORC0001,old"
 
-	for level, want := range map[uint8][]dems.Precondition{3: {{}, {}}, 4: {{Revision: 7}, {Absent: true}}} {
-		m := newModel(t, level)
-		file, err := sheet.Open(t.Context(), strings.NewReader(table), "", "")
-		m.must(err)
-		plan, err := Prepare(t.Context(), file, m.plan(table, "type=seminar").options, withOrder{m})
-		m.must(err)
+	m := newModel(t)
+	file, err := sheet.Open(t.Context(), strings.NewReader(table), "", "")
+	m.must(err)
+	plan, err := Prepare(t.Context(), file, m.plan(table, "type=seminar").options, withOrder{m})
+	m.must(err)
 
-		var got []dems.Precondition
-		for step, err := range plan.Steps() {
-			m.must(err)
-			got = append(got, step.Command.If)
-			if detail := step.Explain(dems.PreconditionFailed, "", nil); !strings.Contains(detail, "after the import read it") {
-				t.Errorf("the refusal says %q", detail)
-			}
+	var got []dems.Precondition
+	for step, err := range plan.Steps() {
+		m.must(err)
+		got = append(got, step.Command.If)
+		if detail := step.Explain(dems.PreconditionFailed, "", nil); !strings.Contains(detail, "after the import read it") {
+			t.Errorf("the refusal says %q", detail)
 		}
-		if !slices.Equal(got, want) {
-			t.Errorf("level %d: conditions %v, want %v", level, got, want)
-		}
+	}
+	if want := []dems.Precondition{{Revision: 7}, {Absent: true}}; !slices.Equal(got, want) {
+		t.Errorf("got the conditions %v, want %v", got, want)
 	}
 }

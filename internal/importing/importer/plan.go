@@ -301,7 +301,7 @@ func (p *Plan) collect() error {
 				p.cancelled++
 			}
 			if p.hasAnswered(row) {
-				retracted[guest{command.Event, command.Customer}] = sheet.Row{Place: row.Place, Index: row.Index}
+				retracted[guest{command.Event, command.Customer}] = sheet.Row{Location: row.Location, Index: row.Index}
 			}
 		case p.file.Format == sheet.NDJSON:
 			p.usedTypes[command.Event.TypeName] = true
@@ -312,9 +312,9 @@ func (p *Plan) collect() error {
 			switch {
 			case row.LacksOrder || !p.hasAnswered(row): // join notes the rows that lack an order
 			case p.namesakes.distinction != nil:
-				p.namesakes.rows.add(row.Place)
+				p.namesakes.rows.add(row.Location)
 			case isForeignList:
-				p.note("%s has the same guest as an earlier row, and adds no seat", row.Place)
+				p.note("%s has the same guest as an earlier row, and adds no seat", row.Location)
 			}
 			p.book(command.Event, command.Customer, isDetailed(command))
 		case command.Event.ID.Valid() && !hasBookings: // no booking can look for the event by its values
@@ -357,9 +357,9 @@ func (p *Plan) rejectRetracted(retracted map[guest]sheet.Row) error {
 
 		later := retracted[guest{row.Command.Event, row.Command.Customer}]
 		if row.Index < later.Index && !row.Cancelled && !p.invalid[row.Index] && isAnswer(row) {
-			p.reject(row.Index, &sheet.Problem{Place: row.Place, Value: row.Command.Customer.String(), Kind: "retracted",
+			p.reject(row.Index, &sheet.Problem{Location: row.Location, Value: row.Command.Customer.String(), Kind: "retracted",
 				Cause: fmt.Sprintf("%s says that this guest is not coming; remove "+
-					"the row that is out of date", later.Place)})
+					"the row that is out of date", later.Location)})
 		}
 	}
 	return nil
@@ -384,12 +384,11 @@ func (p *Plan) manages(city dems.City) bool {
 }
 
 // canRead reports whether the event key is in the manager's city and can exist. It cannot exist if the cluster lacks
-// its event type, or if the feature level does not support such keys.
+// its event type.
 func (p *Plan) canRead(key dems.EventKey) bool {
 	isItsType := func(t dems.NamedType) bool { return t.Name == key.TypeName }
 	hasType := key.Type != dems.OwnType || slices.ContainsFunc(p.options.Catalogue.Types, isItsType)
-	canExist := key.IsShort() || p.options.HasCatalogue() && hasType
-	return canExist && p.manages(key.ID.City)
+	return hasType && p.manages(key.ID.City)
 }
 
 func (p *Plan) keepEvent(e *packedEvent) error {
@@ -437,13 +436,13 @@ func (p *Plan) checkNewEvents() {
 		isNew := p.events.get(t.key) == nil && p.manages(t.city)
 
 		if isNew && !t.hasCapacity && !t.hasPlan && p.options.Capacity == 0 {
-			problem := p.reading.Blame(t.place, "capacity", "",
+			problem := p.reading.Blame(t.location, "capacity", "",
 				"the event is new and needs a capacity: add one to the row, or pass --capacity")
 			problem.Fix = &sheet.CapacityFlag
 			problems = append(problems, problem)
 		}
-		if isNew && !t.date.Valid() && p.options.HasCatalogue() {
-			problem := p.reading.Blame(t.place, "eventID", t.key.ID.Name, "there is no event with this ID, and a new one needs a date")
+		if isNew && !t.date.Valid() {
+			problem := p.reading.Blame(t.location, "eventID", t.key.ID.Name, "there is no event with this ID, and a new one needs a date")
 			problem.Fix = p.reading.DateFlag
 			problems = append(problems, problem)
 		}
@@ -456,9 +455,9 @@ func (p *Plan) checkNewEvents() {
 		if p.manages(t.city) {
 			p.usedTypes[t.key.TypeName] = true
 		}
-		p.countPast(t.place, t.key, t.end, p.events.get(t.key))
+		p.countPast(t.location, t.key, t.end, p.events.get(t.key))
 		if t.leavesClosingTime(p.events.get(t.key)) {
-			stillClosing.add("%s in %s", t.key, t.place)
+			stillClosing.add("%s in %s", t.key, t.location)
 		}
 	}
 

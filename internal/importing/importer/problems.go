@@ -174,9 +174,9 @@ func (g *Group) lines() []string {
 		case first.Fix != nil && problem.Cause != first.Cause && i+1 >= firstRows:
 			continue
 		case shown[problem.Value] || problem.Value == "":
-			others = append(others, problem.Place.String())
+			others = append(others, problem.Location.String())
 		default:
-			others = append(others, fmt.Sprintf("%s %s", problem.Place, sheet.Excerpt(problem.Value)))
+			others = append(others, fmt.Sprintf("%s %s", problem.Location, sheet.Excerpt(problem.Value)))
 		}
 		shown[problem.Value] = true
 		listed++

@@ -31,7 +31,7 @@ func (p *Plan) checkRecipients(ctx context.Context, cluster Cluster) error {
 			p.rejectGuest(g, nil, "this ID has a contact with another name or address, who would get the ticket by email: "+
 				"give the row another ID, or correct the contact; --contact-changes keep books it anyway")
 		} else {
-			misnamed.add(g.rows[0].place)
+			misnamed.add(g.rows[0].location)
 		}
 	}
 	if misnamed.count > 0 {
@@ -73,7 +73,8 @@ func (p *Plan) findStrangers(stored map[dems.UserID]*dems.Contact) ([]*listedGue
 		case stored[customer] == nil, row.Contact == (sheet.Contact{}), p.invalid[row.Index]:
 		case isOtherPerson(row.Contact, stored[customer]):
 			strangers = append(strangers, &listedGuest{
-				customer: customer, stored: stored[customer], conflict: Differs, rows: []guestRow{{place: row.Place, index: row.Index}},
+				customer: customer, stored: stored[customer], conflict: Differs,
+				rows: []guestRow{{location: row.Location, index: row.Index}},
 			})
 		default:
 			matched[customer] = true

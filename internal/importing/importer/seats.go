@@ -80,7 +80,7 @@ func (p *Plan) book(key dems.EventKey, customer dems.UserID, detailed bool) {
 // asksFor reports whether the plan must look up a guest's booking in another city. If not, it just sends the booking,
 // and treats already_booked as unchanged.
 func (p *Plan) asksFor(state guestState) bool {
-	return p.options.DryRun || p.options.HasOrders() && (state.detailed || p.orders)
+	return p.options.DryRun || state.detailed || p.orders
 }
 
 // readBookings finds out which of the bookings and orders the cluster has.
@@ -156,9 +156,6 @@ func (p *Plan) noteBooking(question *dems.Command, answer *Answer) {
 	for _, ticket := range answer.Booking.Tickets {
 		p.noteSeats(g, dems.Party{Category: ticket.Category, OrderID: ticket.OrderID, Places: dems.NewPlaceList(ticket.Place)})
 	}
-	if len(answer.Booking.Tickets) == 0 { // below level 3
-		p.noteSeats(g, dems.Party{})
-	}
 }
 
 var oneSeat = dems.Party{Seats: 1}
@@ -203,9 +200,6 @@ func (p *Plan) compareBooking(step *Step) {
 	state, _ := p.booked[g.event].get(g.customer)
 
 	step.Expected = dems.Booked
-	if command.Seats == 1 && !p.options.HasOrders() {
-		command.Seats = 0
-	}
 
 	if !state.booked {
 		step.AcceptsAnyBooking = command.Party == dems.Party{} && !p.orders
@@ -255,7 +249,7 @@ func (p *Plan) noteSingleSeats() error {
 		g := guest{p.eventOf(row), row.Command.Customer}
 		if lots := p.seatsOf(g); !row.Cancelled && row.Command.Seats > 1 && len(lots) == 1 && lots[0].Seats == 1 {
 			p.singleSeats[g] = true
-			short.add(row.Place)
+			short.add(row.Location)
 		}
 	}
 	if short.count > 0 {

@@ -47,7 +47,7 @@ type Listener interface {
 type Tally struct {
 	Counts
 	Types    []dems.NamedType // that were added
-	Stopped  sheet.Place      // the row at which sending failed, if it failed at one
+	Stopped  sheet.Location   // the row at which sending failed, if it failed at one
 	Contacts *ContactCounts   // nil unless contacts are stored
 
 	listener Listener
@@ -151,7 +151,7 @@ func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally 
 		}
 
 		if err != nil {
-			tally.Stopped = step.Place
+			tally.Stopped = step.Location
 			return err
 		}
 		if step.needsAutoCapacity && reply.Code == dems.OK {

@@ -39,7 +39,7 @@ func TestEventsGetOrdersInTheOrderOfTheirRows(t *testing.T) {
 			rows = rapid.Permutation(rows).Draw(t, "rows")
 		}
 
-		m, got, steps := newModel(t, 3), make(map[string][]string), 0
+		m, got, steps := newModel(t), make(map[string][]string), 0
 		for step, err := range m.plan("customer,event,orderID\n"+strings.Join(rows, "\n"), "type=seminar").Steps() {
 			m.must(err)
 			steps++

@@ -31,7 +31,7 @@ func (p *Plan) rejectIfUnsettled(d day, rows []*wish) {
 
 	for _, w := range rows {
 		if !p.invalid[w.index] {
-			p.refuseTitle(w, "held", "it depends on "+rows[inDoubt].place.String()+
+			p.refuseTitle(w, "held", "it depends on "+rows[inDoubt].location.String()+
 				" which event this row is; resolve that one first, or put IDs in an eventID column")
 		}
 	}

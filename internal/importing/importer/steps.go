@@ -6,14 +6,13 @@ import (
 	"iter"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/field"
 	"dems/internal/importing/sheet"
 )
 
 // Step is a row with the command that it asks for, or the rows that ask for one command together.
 type Step struct {
-	sheet.Place
+	sheet.Location
 	Index   int // of the row
 	Command dems.Command
 	// Parts are all rows of an order, or those of one booking in a guest list. Other steps have none.
@@ -193,7 +192,7 @@ func (p *Plan) schedule(row *sheet.Row, sequence *sequencer) bool {
 }
 
 func (p *Plan) step(row *sheet.Row) Step {
-	step := Step{Place: row.Place, Index: row.Index, Command: row.Command}
+	step := Step{Location: row.Location, Index: row.Index, Command: row.Command}
 	step.categoryFlag = p.reading.CategoryFlag
 	step.lacksCategory = p.reading.LacksCategory
 	step.Command.OverLimit = p.options.OverLimit && row.Command.Op == dems.PutOrder // a file cannot set it
@@ -203,7 +202,8 @@ func (p *Plan) step(row *sheet.Row) Step {
 	}
 
 	if command := &step.Command; command.Capacity != 0 && command.CapacityFollows {
-		command.CapacityFollows, step.needsAutoCapacity = false, feature.Has(p.options.Level, feature.StatedCapacity)
+		command.CapacityFollows = false
+		step.needsAutoCapacity = true
 	}
 
 	key := step.Command.Event
@@ -223,7 +223,7 @@ func (p *Plan) step(row *sheet.Row) Step {
 	}
 
 	if !step.Unchanged && step.Refusal == nil {
-		step.Refusal = p.foresee(&step, w, []dems.Item{{Event: key, Seats: step.Command.Count(), Category: step.Command.Category}})
+		step.Refusal = p.foresee(&step, []dems.Item{{Event: key, Seats: step.Command.Count(), Category: step.Command.Category}})
 	}
 	return step
 }
@@ -250,7 +250,7 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 	laterDay := row.LastDay.Compare(row.Details.Date) > 0
 	hasOther := exists && present.Details.EndDate.Valid() && present.Details.EndDate != row.LastDay
 	switch {
-	case laterDay && (hasOther || !exists && p.options.HasCatalogue()):
+	case laterDay && (hasOther || !exists):
 		details.EndDate = row.LastDay
 	case row.LastDay.Valid() && hasOther:
 		cleared = append(cleared, dems.ParamEndDate)
@@ -262,7 +262,7 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 		details.Plan = ""
 	}
 	if l := p.layoutAfter(command.Event); l != nil && details.Categories != "" {
-		if all, fit := l.addCategories(details.Categories, nil, p.hasUshering()); fit {
+		if all, fit := l.addCategories(details.Categories, nil); fit {
 			details.Categories = all
 		}
 	}
@@ -273,12 +273,8 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 		if details.Plan == "" && !command.CapacityFollows {
 			command.Capacity = cmp.Or(command.Capacity, p.options.Capacity)
 		}
-		command.If.Absent = !named && p.options.HasCatalogue() // somebody may take the ID meanwhile
+		command.If.Absent = !named // somebody may take the ID meanwhile
 		return
-	}
-
-	if details.Plan != "" && !p.hasUshering() && !command.CapacityFollows { // the plan would lift a limit
-		command.Capacity = cmp.Or(command.Capacity, p.limitOf(present))
 	}
 
 	after := command.Patch.Apply(*present.Details)
@@ -288,44 +284,22 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 	}
 }
 
-// foresee returns the error with which step would be rejected, or nil. Except in a dry run, it rejects only commands
-// that an older cluster may not understand, and leaves all other checks to the cluster. items are the new seats of a
-// booking.
-func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
-	command, user := &step.Command, p.options.User
-	key := command.Event
-
-	if command.OverLimit && !hasOverLimit(p.options.Catalogue.Settings) { // an older front end would not know the field
-		return &dems.Error{Code: dems.UpgradeRequired,
-			Detail: fmt.Sprintf("--%s needs level %d: raise the cluster's feature level with demsctl cluster upgrade.",
-				FlagOverLimit, feature.OverLimit.Level())}
-	}
-
-	plain := *command
-	plain.OverLimit = false
-	level := plain.Level()
-	if feature.Has(level, feature.Seating) && !p.options.HasSeating() {
-		return &dems.Error{Code: dems.UpgradeRequired,
-			Detail: fmt.Sprintf("This needs level %d: raise the cluster's feature level with demsctl cluster "+
-				"upgrade.", level)}
-	}
-	if feature.Has(level, feature.Catalogue) && !p.options.HasCatalogue() {
-		return &dems.Error{Code: dems.UpgradeRequired, Detail: p.explainLevel(command, w) + " " + sheet.NeedsCatalogue + "."}
-	}
+// foresee returns the error with which the cluster would reject step, or nil. Except in a dry run, it leaves all checks
+// to the cluster. items are the new seats of a booking.
+func (p *Plan) foresee(step *Step, items []dems.Item) *dems.Error {
 	if !p.options.DryRun {
 		return nil
 	}
 
+	command, user := &step.Command, p.options.User
 	var code dems.Code
 	var places dems.PlaceList
 	switch {
-	case level > p.options.Level:
-		code = dems.UpgradeRequired
 	case command.OverLimit && !user.IsManager():
 		code = dems.ForbiddenRole
 	case step.Expected == dems.Booked && user.IsCustomer() && command.Customer != user:
 		code = dems.ForbiddenCustomer
-	case step.Expected == dems.Created && !p.manages(key.ID.City):
+	case step.Expected == dems.Created && !p.manages(command.Event.ID.City):
 		code = dems.ForbiddenCity
 	case command.Patch != nil && !step.fitsEvent():
 		code = dems.MalformedRequest
@@ -347,25 +321,4 @@ func (s *Step) fitsEvent() bool {
 	after := s.After()
 	after.Date = cmp.Or(after.Date, s.Command.Event.ID.Date)
 	return after.Validate() == nil
-}
-
-// explainLevel returns the subject of a sentence that says why a command needs a higher level.
-func (p *Plan) explainLevel(command *dems.Command, w *wish) string {
-	switch {
-	case w != nil && !w.named && p.events.get(w.shortKey()) != nil && command.Event.ID.IsOwn():
-		return fmt.Sprintf("The slot has %s, and a second event in it", p.events.get(w.shortKey()).event())
-	case command.Event.ID.IsOwn() || command.Customer.IsOwn():
-		return "A custom ID"
-	case command.Op == dems.PutOrder:
-		return "An order"
-	case command.Category != "" || command.Patch.Changes(dems.ParamCategories):
-		return "A category"
-	case command.Seats > 1 || command.Patch.Changes(dems.ParamSeatsPerCustomer):
-		return "More than one seat for a customer"
-	case command.Patch.Changes(dems.ParamPaid):
-		return "A paid event"
-	case command.Patch.Changes(dems.ParamEndDate):
-		return "An event of several days"
-	}
-	return "This"
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/importing/sheet"
 )
 
@@ -37,7 +36,7 @@ func (p *Plan) readTicketTypes(ctx context.Context, cluster Cluster) error {
 
 // readForeignTypes reads the lists of the booked events that readBookings has not.
 func (p *Plan) readForeignTypes(ctx context.Context, cluster Cluster) error {
-	if p.types.foreign != nil || !feature.Has(p.options.Level, feature.TicketTypes) {
+	if p.types.foreign != nil {
 		return nil
 	}
 
@@ -147,7 +146,7 @@ func (p *Plan) completeTypes(o *party, part *Part) *dems.Error {
 	if len(names) != int(part.Seats) && part.Seats <= dems.MaxSeats {
 		return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
 			"%s has %d ticket types for %s. Specify one type for all seats, or one for each.",
-			part.Place, len(names), describeSeats(dems.Party{Seats: part.Seats}))}
+			part.Location, len(names), describeSeats(dems.Party{Seats: part.Seats}))}
 	}
 	return nil
 }
@@ -204,7 +203,7 @@ func (o *party) checkRepeatedTypes() *dems.Error {
 		case earlier.TicketTypes != part.TicketTypes:
 			return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
 				"%s and %s list the same ticket or seat with different ticket types; remove the row that is out of date.",
-				earlier.Place, part.Place)}
+				earlier.Location, part.Location)}
 		}
 	}
 	return nil

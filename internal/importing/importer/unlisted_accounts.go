@@ -118,7 +118,7 @@ func (p *Plan) compareUnlistedAccounts(u *unlistedAccounts, guests []*newGuest, 
 	for _, g := range guests {
 		at := slices.IndexFunc(g.rows, func(row guestRow) bool { return slices.ContainsFunc(u.ofNewRows[g.addressAt(row)], hasSeats) })
 		if at >= 0 && !slices.ContainsFunc(g.accountsAtEvents(), hasSeats) { // with seats of her own, she is not new
-			matches.sharesAddress.add(g.rows[at].place)
+			matches.sharesAddress.add(g.rows[at].location)
 		}
 	}
 

@@ -227,8 +227,9 @@ func (b *builder) addPlaces(r *hallRow, e *entry, line *sheet.TextRow) (problem 
 			b.losesPlaces, b.hasRepeated = b.losesPlaces || b.hasRepeated, true
 			r.aisle = r.aisle || r.seats[len(r.seats)-1].label != label // it may be a seat with a wrong label
 			if problem == nil {
-				problem = &sheet.Problem{Place: line.Place, Kind: "twice",
-					Cause: fmt.Sprintf("the seat %s/%s/%s occurs twice, in %s and in %s", r.section, r.row, label, first.Place, line.Place)}
+				problem = &sheet.Problem{Location: line.Location, Kind: "twice",
+					Cause: fmt.Sprintf("the seat %s/%s/%s occurs twice, in %s and in %s",
+						r.section, r.row, label, first.Location, line.Location)}
 			}
 		}
 	}
@@ -289,7 +290,8 @@ func (b *builder) noteEmptyNames() {
 	for _, m := range []meaning{section, row} {
 		at := slices.IndexFunc(b.rows, func(r *hallRow) bool { return b.cell(r.seats[0].line, m) == "" })
 		if at > 0 {
-			b.note("%s has no %s; an empty cell repeats the one above it only if no line does so itself", b.rows[at].seats[0].line.Place, m)
+			b.note("%s has no %s; an empty cell repeats the one above it only if no line does so itself",
+				b.rows[at].seats[0].line.Location, m)
 		}
 	}
 }

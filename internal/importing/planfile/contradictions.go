@@ -43,7 +43,7 @@ func (b *builder) isLabelledAlike(label string) bool {
 }
 
 func (t *table) contradict(line *sheet.TextRow, index int, cause string) *sheet.Problem {
-	return &sheet.Problem{Place: line.Place, Column: t.texts.Headings[index], Value: line.Cell(index),
+	return &sheet.Problem{Location: line.Location, Column: t.texts.Headings[index], Value: line.Cell(index),
 		Cause: fmt.Sprintf("%s; if the column means something else, pass %s", cause, t.flag(index, ignored, ""))}
 }
 
@@ -282,7 +282,7 @@ func (b *builder) checkTotals(sizes sizes) *sheet.Problem {
 
 		total, valid := parseCount(cmp.Or(b.cell(line, count), b.cell(line, place)))
 		if valid && total != sum && total != len(b.places) && !b.has(rows) {
-			return &sheet.Problem{Place: line.Place,
+			return &sheet.Problem{Location: line.Location,
 				Cause: fmt.Sprintf("the total is %d, but the lines above it have %s", total, counted(sum, "seat"))}
 		}
 		sum = 0

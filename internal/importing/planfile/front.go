@@ -123,7 +123,7 @@ func (b *builder) askForFront(unclear *hallRow, drawn signs) {
 	if b.isTable() {
 		otherWay = "ignore the column " + sheet.Excerpt(b.texts.Headings[b.down]) + " if it grows upwards"
 	}
-	b.Problems.Headers = append(b.Problems.Headers, &sheet.Problem{Place: unclear.seats[0].line.Place, Fix: fix,
+	b.Problems.Headers = append(b.Problems.Headers, &sheet.Problem{Location: unclear.seats[0].line.Location, Fix: fix,
 		Cause: fmt.Sprintf("the positions do not show where %s is%s: %s, or pass --%s with top, bottom, left, "+
 			"right or middle",
 			unknown, doubt, otherWay, FlagFront)})

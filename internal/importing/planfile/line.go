@@ -31,7 +31,7 @@ func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) 
 	}
 
 	if t.isTotal(line) {
-		return e, &sheet.Problem{Place: line.Place, Cause: "this is a row of totals: remove it, or pass --skip-invalid"}
+		return e, &sheet.Problem{Location: line.Location, Cause: "this is a row of totals: remove it, or pass --skip-invalid"}
 	}
 
 	for _, m := range []meaning{section, row, place, category} {
@@ -133,7 +133,7 @@ func (t *table) readNumbers(line *sheet.TextRow, e *entry) *sheet.Problem {
 	}
 
 	if t.isDownNumeric && !isCoordinate(line.Cell(t.down)) {
-		return &sheet.Problem{Place: line.Place, Column: t.texts.Headings[t.down], Value: line.Cell(t.down),
+		return &sheet.Problem{Location: line.Location, Column: t.texts.Headings[t.down], Value: line.Cell(t.down),
 			Cause: "enter a number that increases downwards"}
 	}
 

@@ -224,7 +224,7 @@ func (c *converter) addRow(name rowName, r pretixRow, occupied map[point]string)
 	}
 
 	for _, s := range r.Seats {
-		label, line := c.noteRename(place, s.Number, singleLabel(s.Number)), &sheet.TextRow{Place: sheet.Place{Line: s.line}}
+		label, line := c.noteRename(place, s.Number, singleLabel(s.Number)), &sheet.TextRow{Location: sheet.Location{Line: s.line}}
 		if label == "" || s.Position.X == nil || s.Position.Y == nil {
 			return fmt.Errorf("a seat of the row %s lacks its seat_number or its position", name)
 		}
@@ -232,7 +232,7 @@ func (c *converter) addRow(name rowName, r pretixRow, occupied map[point]string)
 		e := entry{labels: []string{label}, stem: rangeStem(label), position: r.Position.plus(point{*s.Position.X, *s.Position.Y})}
 		e.category = c.categoryName(cmp.Or(strings.TrimSpace(s.Category), c.options.category))
 		if len(c.categories) > dems.MaxCategories {
-			return fmt.Errorf("%s: a plan has at most %d categories", line.Place, dems.MaxCategories)
+			return fmt.Errorf("%s: a plan has at most %d categories", line.Location, dems.MaxCategories)
 		}
 		if problem := c.addPlaces(c.rowNamed(name), &e, line); problem != nil {
 			problem.Cause += "; renumber it, or give each block a zone of its own"
@@ -241,7 +241,7 @@ func (c *converter) addRow(name rowName, r pretixRow, occupied map[point]string)
 		}
 
 		if other := occupied[e.position]; other != "" {
-			return fmt.Errorf("%s: the seat %s/%s lies on top of %s; move or remove one", line.Place, name, label, other)
+			return fmt.Errorf("%s: the seat %s/%s lies on top of %s; move or remove one", line.Location, name, label, other)
 		}
 		occupied[e.position] = name.String() + "/" + label
 
@@ -333,7 +333,7 @@ func (c *converter) checkCategories() bool {
 	for _, r := range c.rows {
 		for _, s := range r.seats {
 			if s.category == "" && len(c.categories) > 0 {
-				c.Problems.Add(&sheet.Problem{Place: s.line.Place, Value: r.String() + "/" + s.label, Fix: &categoryFlag,
+				c.Problems.Add(&sheet.Problem{Location: s.line.Location, Value: r.String() + "/" + s.label, Fix: &categoryFlag,
 					Cause: "either all seats must have a category or none: choose one in the editor, or pass --category"})
 			}
 		}

@@ -219,15 +219,9 @@ func (b *builder) admit(drawing *dems.Drawing) {
 		b.Plan = drawn
 		return
 	}
-	b.Problems.Add(&sheet.Problem{Place: sheet.Place{Line: 1}, Cause: strings.TrimSuffix(refusal.Detail, "."),
+	b.Problems.Add(&sheet.Problem{Location: sheet.Location{Line: 1}, Cause: strings.TrimSuffix(refusal.Detail, "."),
 		Fix: &sheet.Flag{Name: importer.FlagSkipInvalid, Why: "leaves out the drawing"}})
 	if b.isSpoiled() {
 		b.Plan.Rows = nil
 	}
-}
-
-// DropDrawing leaves out the drawing for a cluster that cannot store one, and returns a note that says so.
-func (r *Reading) DropDrawing() string {
-	r.Plan.Drawing = nil
-	return "the drawing is left out, because it needs feature level 6; upload the file again after the upgrade"
 }

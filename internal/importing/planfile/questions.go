@@ -28,7 +28,7 @@ func (t *table) refuse(index int, fix *sheet.Flag, cause string) {
 	if fix != nil {
 		cause += fmt.Sprintf(": give %s", fix)
 	}
-	t.Problems.Headers = append(t.Problems.Headers, &sheet.Problem{Place: t.texts.Header, Fix: fix,
+	t.Problems.Headers = append(t.Problems.Headers, &sheet.Problem{Location: t.texts.Header, Fix: fix,
 		Cause: fmt.Sprintf("the column %s (%s) %s", sheet.Excerpt(t.texts.Headings[index]), t.texts.Examples(index), cause)})
 }
 
@@ -144,7 +144,7 @@ func (t *table) askForPlaces() {
 
 	switch {
 	case best < 0:
-		t.Problems.Headers = append(t.Problems.Headers, &sheet.Problem{Place: t.texts.Header,
+		t.Problems.Headers = append(t.Problems.Headers, &sheet.Problem{Location: t.texts.Header,
 			Cause: "no column contains the seats: " + expectedShape + "; or pass --column 'HEADING=place'"})
 	case t.seemsToCount(best):
 		t.adviseCount(best)
@@ -356,7 +356,7 @@ func (t *table) firstRepeat() string {
 	for _, line := range t.lines {
 		name := t.cell(line, section) + "/" + t.cell(line, row) + "/" + t.cell(line, place)
 		if first := seen[name]; first != nil {
-			return fmt.Sprintf(", as %s in %s and in %s", sheet.Excerpt(name), first.Place, line.Place)
+			return fmt.Sprintf(", as %s in %s and in %s", sheet.Excerpt(name), first.Location, line.Location)
 		}
 		seen[name] = line
 	}

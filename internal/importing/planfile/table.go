@@ -202,7 +202,7 @@ func (t *table) chooseLines() error {
 
 	all := t.texts.Rows
 	if t.end < len(all) {
-		t.note("ignoring the text below the table, from %s on: %s", all[t.end].Place, sheet.Excerpt(strings.Join(all[t.end].Cells, "")))
+		t.note("ignoring the text below the table, from %s on: %s", all[t.end].Location, sheet.Excerpt(strings.Join(all[t.end].Cells, "")))
 	}
 
 	for i := range all[:t.end] {
@@ -283,7 +283,7 @@ func (t *table) flag(index int, m meaning, why string) *sheet.Flag {
 
 // blame returns a problem with the cell of line that has the meaning m.
 func (t *table) blame(line *sheet.TextRow, m meaning, cause string) *sheet.Problem {
-	problem := &sheet.Problem{Place: line.Place, Column: m.String(), Value: t.cell(line, m), Cause: cause}
+	problem := &sheet.Problem{Location: line.Location, Column: m.String(), Value: t.cell(line, m), Cause: cause}
 	if len(t.columns[m]) > 0 {
 		problem.Column = t.texts.Headings[t.columns[m][0]]
 	}

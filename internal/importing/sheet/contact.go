@@ -115,7 +115,7 @@ func (p *rowParser) hasCustomerID() bool {
 
 // failContact adds a problem without the cell's value, because errors end up in logs.
 func (p *rowParser) failContact(index int, cause string) {
-	p.row.Problems = append(p.row.Problems, &Problem{Place: p.row.Place, Column: p.heading(index), Cause: cause, Kind: "contact"})
+	p.row.Problems = append(p.row.Problems, &Problem{Location: p.row.Location, Column: p.heading(index), Cause: cause, Kind: "contact"})
 }
 
 // writtenName returns the first of names for which read has a value, and one of its columns. Without a name, index is -1.

@@ -85,7 +85,7 @@ func (r *csvReader) next() (line, error) {
 			err = nil
 		}
 		if err != nil {
-			return line{}, &Problem{Place: Place{Row: r.number}, Column: columnLetters(len(row.cells)),
+			return line{}, &Problem{Location: Location{Row: r.number}, Column: columnLetters(len(row.cells)),
 				Value: string(r.buffer), Cause: err.Error()}
 		}
 		if len(row.cells) == r.limits.Columns {

@@ -407,9 +407,9 @@ func (f *File) all() iter.Seq2[*record, error] {
 	}
 }
 
-func (f *File) place(r *record) Place {
+func (f *File) location(r *record) Location {
 	if f.Format == NDJSON {
-		return Place{Line: r.Number}
+		return Location{Line: r.Number}
 	}
-	return Place{Sheet: f.tables[r.Table].sheet, Row: r.Number}
+	return Location{Sheet: f.tables[r.Table].sheet, Row: r.Number}
 }

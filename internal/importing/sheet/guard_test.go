@@ -27,7 +27,7 @@ func writeGuests(t rapid.TB, format Format, contacts ...Guest) []byte {
 	var guests []*Guest
 	for i, guest := range contacts {
 		customer, _ := dems.ParseUserID(fmt.Sprint("TORC:", i))
-		guest.Seat = &dems.BookingBody{Customer: customer}
+		guest.Seat = &dems.BookingBody{Customer: customer, Party: dems.Party{Ticket: uint64(i + 1)}}
 		guests = append(guests, &guest)
 	}
 
@@ -40,7 +40,7 @@ func writeGuests(t rapid.TB, format Format, contacts ...Guest) []byte {
 
 func readGuests(t rapid.TB, data []byte, flags ...string) (rows []Row) {
 	options := ownOptions(flags...)
-	options.Level, options.Contacts = 10, true
+	options.Contacts = true
 	file, err := Open(context.Background(), bytes.NewReader(data), "file", "", options.Columns...)
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"dems"
-	"dems/internal/feature"
 )
 
 // These match folded headings of guest lists.
@@ -384,7 +383,6 @@ func (l *layout) adviseAgainstNames() {
 // If --set specifies the event, the list is from another application, and that applies to every column that is not
 // known to mean something else.
 func (l *layout) checkUnread(options *Options) {
-	hasTypes := feature.Has(options.Level, feature.TicketTypes)
 	hasQuantity := l.has(colSeats)
 	hasAnswer := slices.ContainsFunc(l.statuses, func(s statusColumn) bool { return l.says(s.index, likeAnswer) })
 	for _, i := range l.unread() {
@@ -441,13 +439,10 @@ func (l *layout) checkUnread(options *Options) {
 		}
 
 		meanings, aboutCounts := "quantity, companions", ""
-		switch {
-		case hasTypes && (counts || mayCount):
+		if counts || mayCount {
 			aboutCounts = "; " + addingColumns +
 				"; if it counts the seats of a ticket type, give each type its own row, with the columns ticketType and quantity"
-		case counts || mayCount:
-			aboutCounts = "; " + addingColumns
-		case hasTypes:
+		} else {
 			meanings += ", " + colTicketType.String()
 		}
 		l.refuse(fix, "the column %s may say who is coming, or how many people: it has %s; say what it means with "+

@@ -53,7 +53,6 @@ func (p *rowParser) writtenEvent(city dems.City) (event dems.EventKey) {
 
 	mayBeTitle := !valid && p.index[colEventID] >= 0 && foldName(p.name(colEventID)) == "event" &&
 		!strings.ContainsAny(text, "0123456789")
-	written := strings.Contains(text, ":") || !id.IsOwn()
 	switch {
 	case mistyped:
 		p.fail(colEventID, "enter a city, then M, A or E, then a valid date as ddmmyy, such as TORM100531").Without = nil
@@ -64,8 +63,6 @@ func (p *rowParser) writtenEvent(city dems.City) (event dems.EventKey) {
 	case !valid:
 		p.fail(colEventID, "enter an event ID: either a short ID, such as TORM100531, or up to 64 characters from "+
 			"a-z 0-9 . _ -")
-	case !written && !p.options.HasCatalogue():
-		p.fail(colEventID, "this is not a short event ID such as TORM100531; a custom ID %s", NeedsCatalogue)
 	default:
 		p.checkCity(colEventID, id.City)
 	}
@@ -150,8 +147,7 @@ func (p *rowParser) customer() dems.UserID {
 	}
 	customer, valid := dems.ParseUserID(text)
 
-	bare := !valid && !likeUserID.MatchString(text)
-	if bare {
+	if !valid && !likeUserID.MatchString(text) {
 		customer, valid = dems.ParseUserID(p.options.User.City.String() + "C:" + bareName(text))
 	}
 
@@ -163,9 +159,6 @@ func (p *rowParser) customer() dems.UserID {
 	case !valid || !customer.IsCustomer():
 		p.fail(colCustomer, "enter a customer ID: a city, C and four digits, such as MTLC0001, or up to 64 "+
 			"characters from A-Z a-z 0-9 . _ - : |")
-	case bare && !p.options.HasCatalogue():
-		p.fail(colCustomer, "enter a customer ID: a city, C and four digits, such "+
-			"as MTLC0001; a custom ID %s", NeedsCatalogue)
 	default:
 		p.checkCity(colCustomer, customer.City)
 	}

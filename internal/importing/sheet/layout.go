@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"dems/internal/feature"
 	"dems/internal/field"
 	"dems/internal/importing/sheet/when"
 )
@@ -78,7 +77,7 @@ func newLayout(t *table, options *Options) *layout {
 	}
 	l.findPlaces(options)
 	l.findTicketTypes()
-	l.weighHeadings(options)
+	l.weighHeadings()
 
 	for c := range columnCount {
 		l.index[c] = -1
@@ -95,7 +94,7 @@ func newLayout(t *table, options *Options) *layout {
 	l.adviseAgainstNames()
 
 	// A column of order IDs that is read as the customer also remains the order ID.
-	if at := l.index[colCustomer]; at >= 0 && !l.has(colOrder) && options.HasOrders() {
+	if at := l.index[colCustomer]; at >= 0 && !l.has(colOrder) {
 		if own, _ := knownHeading(l.cells[at].text); own.column == colOrder {
 			l.index[colOrder] = at
 		}
@@ -177,7 +176,7 @@ func (t *table) heading(index int) string {
 }
 
 // weighHeadings corrects the meaning of each heading in view of its column's values and of the other headings.
-func (l *layout) weighHeadings(options *Options) {
+func (l *layout) weighHeadings() {
 	bookings := l.bookings
 	dated := l.gives(colDate, colStartTime)
 	titled := l.gives(colTitle)
@@ -212,25 +211,11 @@ func (l *layout) weighHeadings(options *Options) {
 		case meaning.column == colSlot && values.mostly(isTime):
 			*meaning = heading{column: colStartTime, standing: usual}
 		case slices.Contains(partyColumns, meaning.column) && !bookings,
-			l.isForeignToLevel(i, options),
-			name == "order" && !values.mostly(isCode), // it may be a food order
-			meaning.column == colEventID && meaning.standing == usual && !options.HasCatalogue(),
+			name == "order" && !values.mostly(isCode),                         // it may be a food order
 			name == "state" && !slices.ContainsFunc(values.samples, isStatus): // it may be part of an address
 			meaning.column = colIgnored
 		}
 	}
-}
-
-// isForeignToLevel reports whether the column at index should be ignored because it needs a higher feature level, and
-// may come from another application. A heading that is spelled exactly as DEMS exports it is still read, so that its
-// rows are rejected.
-func (l *layout) isForeignToLevel(index int, options *Options) bool {
-	c := l.meanings[index].column
-	needsOrders := c == colCategory || c == colOrder || c == colTicket
-	needsSeating := c == colPlan || c == colBlocked || c == colPlace
-	lacksTypes := c == colTicketTypes && !feature.Has(options.Level, feature.TicketTypes)
-	isLacking := needsOrders && !options.HasOrders() || needsSeating && !options.HasSeating() || lacksTypes
-	return isLacking && l.cells[index].trimmed() != c.String()
 }
 
 // choose returns the index of the header cell from which the column c is read, or -1. If two qualify, such as Venue and
@@ -317,8 +302,8 @@ func (l *layout) refuseDoubled(c column, candidates []int) {
 }
 
 func (l *layout) refuse(fix *Flag, format string, arguments ...any) {
-	place := Place{Sheet: l.sheet, Row: l.number}
-	l.problems = append(l.problems, &Problem{Place: place, Cause: fmt.Sprintf(format, arguments...), Fix: fix})
+	location := Location{Sheet: l.sheet, Row: l.number}
+	l.problems = append(l.problems, &Problem{Location: location, Cause: fmt.Sprintf(format, arguments...), Fix: fix})
 }
 
 // flag returns the --column flag that maps the column at index to c.

@@ -8,7 +8,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
-	"dems/internal/feature"
 )
 
 // countedMembers are the JSON fields of exported lines that the cluster calculates. No operation accepts them.
@@ -79,7 +78,7 @@ func (m exportedMembers) complete(command *dems.Command, options *Options) {
 	command.CapacityFollows = command.CapacityFollows || m.follows
 
 	longest := float64(dems.MaxHoldSeconds)
-	if feature.Has(options.Level, feature.Tickets) && !options.User.IsCustomer() {
+	if !options.User.IsCustomer() {
 		longest = dems.MaxShopHoldSeconds
 	}
 	if !m.expires.IsZero() {

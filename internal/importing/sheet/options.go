@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/ending"
-	"dems/internal/feature"
 	"dems/internal/importing/sheet/when"
 	"dems/internal/program/safetext"
 )
@@ -19,9 +17,8 @@ import (
 type Options struct {
 	// User is the user who imports. Rows without a city, and IDs without a prefix, get this user's city.
 	User dems.UserID
-	// Catalogue has the cities, types and zones of the cluster, and Level is its level.
+	// Catalogue has the cities, types and zones of the cluster.
 	Catalogue dems.Catalogue
-	Level     uint8
 	// CityNamed finds a city by its name.
 	CityNamed func(name string) (dems.City, error)
 	// Today is the present moment.
@@ -51,18 +48,6 @@ type Options struct {
 
 	contactColumns []contactMapping
 }
-
-// HasCatalogue reports whether the cluster knows custom IDs, custom types and end dates.
-func (o *Options) HasCatalogue() bool { return feature.Has(o.Level, feature.Catalogue) }
-
-// HasOrders reports whether the cluster knows several seats, categories and orders.
-func (o *Options) HasOrders() bool { return feature.Has(o.Level, feature.Orders) }
-
-// HasSeating reports whether the cluster knows plans and places.
-func (o *Options) HasSeating() bool { return feature.Has(o.Level, feature.Seating) }
-
-// EndRule returns the rule by which the cluster's events end.
-func (o *Options) EndRule() ending.Rule { return ending.RuleAt(o.Level) }
 
 // Flag is an option as a command line has it.
 type Flag struct {
@@ -184,10 +169,6 @@ func (o *Options) setYear(text string) error {
 	}
 	return nil
 }
-
-// NeedsCatalogue is the end of the message for a row that needs feature.Catalogue.
-var NeedsCatalogue = fmt.Sprintf("needs level %d: raise the cluster's feature level with demsctl cluster upgrade",
-	feature.Catalogue.Level())
 
 // CapacityFlag is the advice for new events without a number of seats.
 var CapacityFlag = Flag{Name: FlagCapacity, Value: "100", Why: "the capacity of events that have none in the " +

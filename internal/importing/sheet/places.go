@@ -77,7 +77,7 @@ func (l *layout) placeQuestions() (questions []*Problem) {
 			continue
 		}
 		fix := l.suggest(found[0], colPlace)
-		questions = append(questions, &Problem{Place: Place{Sheet: l.sheet, Row: l.number}, Fix: fix,
+		questions = append(questions, &Problem{Location: Location{Sheet: l.sheet, Row: l.number}, Fix: fix,
 			Cause: "the event has numbered seats, and the column " + Excerpt(l.heading(found[0])) + " may contain their numbers: " +
 				"pass " +
 				fix.String() + ", or " + l.flag(found[0], colIgnored, "").String() + " for the best available seats"})

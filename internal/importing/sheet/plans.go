@@ -112,7 +112,7 @@ func (f *File) readPlans(source grid, first []line, width int) error {
 	f.Format = NDJSON
 	for _, plan := range plans {
 		if err == nil && plan.Drawing != nil && !plan.Drawing.IsValid() {
-			return &Problem{Place: Place{Row: plan.number}, Column: "drawing", Cause: "the plan's cells do not " +
+			return &Problem{Location: Location{Row: plan.number}, Column: "drawing", Cause: "the plan's cells do not " +
 				"form a valid drawing; export it again, or empty them"}
 		}
 		text, wrong := json.Marshal(plan)

@@ -5,26 +5,26 @@ import (
 	"unicode/utf8"
 )
 
-// Place is a row of a file, numbered as a spreadsheet shows it, or a line of NDJSON.
-type Place struct {
+// Location is a row of a file, numbered as a spreadsheet shows it, or a line of NDJSON.
+type Location struct {
 	Sheet string `json:"sheet,omitzero"` // of a workbook
 	Row   int    `json:"row,omitzero"`
 	Line  int    `json:"line,omitzero"`
 }
 
-func (p Place) String() string {
+func (l Location) String() string {
 	switch {
-	case p.Line != 0:
-		return fmt.Sprintf("line %d", p.Line)
-	case p.Sheet != "":
-		return fmt.Sprintf("sheet %q, row %d", p.Sheet, p.Row)
+	case l.Line != 0:
+		return fmt.Sprintf("line %d", l.Line)
+	case l.Sheet != "":
+		return fmt.Sprintf("sheet %q, row %d", l.Sheet, l.Row)
 	}
-	return fmt.Sprintf("row %d", p.Row)
+	return fmt.Sprintf("row %d", l.Row)
 }
 
 // Problem is the reason why a row cannot be read.
 type Problem struct {
-	Place
+	Location
 	Column string `json:"column,omitzero"` // as the header has it; "" if the whole row is concerned
 	Value  string `json:"value,omitzero"`
 	Cause  string `json:"cause"`
@@ -40,7 +40,7 @@ type Problem struct {
 }
 
 func (p *Problem) Error() string {
-	text := p.Place.String()
+	text := p.Location.String()
 	if p.Column != "" {
 		text += ", column " + p.Column
 	}

@@ -134,14 +134,13 @@ func (r *Reading) Rows() iter.Seq2[*Row, error] {
 // survey finds the order of day and month, and the types to add.
 func (r *Reading) survey() error {
 	hasMoments := func(l *layout) bool { return slices.ContainsFunc(momentColumns, l.has) && !l.exported }
-	addsTypes := r.options.AddTypes && r.options.HasCatalogue()
-	if !addsTypes && r.file.Format != NDJSON && !slices.ContainsFunc(r.layouts, hasMoments) {
+	if !r.options.AddTypes && r.file.Format != NDJSON && !slices.ContainsFunc(r.layouts, hasMoments) {
 		return nil
 	}
 
 	labels, seen := make(map[string]string), make(map[string]bool)
 	see := func(text string) {
-		if !addsTypes || seen[text] || len(seen) >= maxRemembered {
+		if !r.options.AddTypes || seen[text] || len(seen) >= maxRemembered {
 			return
 		}
 
@@ -202,7 +201,7 @@ func (r *Reading) surveyLine(text string) (eventType string) {
 // dateSurvey is what all dates of a file show together.
 type dateSurvey struct {
 	order   when.Order // that a date proves
-	shownAt Place      // the first such date
+	shownAt Location   // the first such date
 	year    int        // of the first date that has one
 
 	timed    [columnCount]bool // the column has a time other than midnight
@@ -247,8 +246,8 @@ func (p *rowParser) surveyDates() {
 			continue
 		}
 		s.timed[c] = s.timed[c] || span.Start.Clock.Time != 0
-		s.observe(span.Start, p.row.Place)
-		s.observe(span.End, p.row.Place)
+		s.observe(span.Start, p.row.Location)
+		s.observe(span.End, p.row.Location)
 		if o := slices.Index(orders[:], span.Start.On(p.weekdays()).Shows()); isStart && o >= 0 {
 			s.onWeekdays[o]++
 		}
@@ -267,7 +266,7 @@ func (p *rowParser) surveyDates() {
 	}
 }
 
-func (s *dateSurvey) observe(m when.Moment, at Place) {
+func (s *dateSurvey) observe(m when.Moment, at Location) {
 	if s.order == "" && m.Shows() != "" {
 		s.order, s.shownAt = m.Shows(), at
 	}

@@ -9,14 +9,13 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/field"
 	"dems/internal/program/input"
 )
 
 // Row is what a row of a table, or a line of NDJSON, asks for.
 type Row struct {
-	Place
+	Location
 	Index int // among the rows of the file, from 0
 
 	// Command is whole for NDJSON. For a table it has no Patch, and no event ID unless the row names one. A booking
@@ -67,16 +66,16 @@ type rowParser struct {
 
 // newParser returns a parser that overwrites a row.
 func (r *Reading) newParser(record *record, row *Row) *rowParser {
-	*row = Row{Place: r.file.place(record)}
+	*row = Row{Location: r.file.location(record)}
 	return &rowParser{reading: r, options: &r.options, layout: r.layouts[record.Table], record: record, row: row}
 }
 
 // parse overwrites a row with what a record asks for.
 func (r *Reading) parse(record *record, row *Row) {
 	if r.file.Format == NDJSON {
-		*row = Row{Place: r.file.place(record)}
+		*row = Row{Location: r.file.location(record)}
 		if problem := r.parseLine(record.JSON, row); problem != nil {
-			problem.Place, row.Problems = row.Place, []*Problem{problem}
+			problem.Location, row.Problems = row.Location, []*Problem{problem}
 		}
 		return
 	}
@@ -88,7 +87,7 @@ func (r *Reading) parse(record *record, row *Row) {
 	}
 
 	if problem := cmp.Or(p.checkShift(), p.checkOperation()); problem != nil {
-		problem.Place, p.row.Problems = p.row.Place, []*Problem{problem}
+		problem.Location, p.row.Problems = p.row.Location, []*Problem{problem}
 		return
 	}
 	if unmet := p.unmetChoice(); unmet >= 0 || p.isCancelled() {
@@ -96,7 +95,7 @@ func (r *Reading) parse(record *record, row *Row) {
 			p.readBooking()
 		}
 		*row = Row{
-			Place: row.Place, Command: row.Command, LacksOrder: row.LacksOrder, Cancelled: true, Unchosen: unmet >= 0,
+			Location: row.Location, Command: row.Command, LacksOrder: row.LacksOrder, Cancelled: true, Unchosen: unmet >= 0,
 			CancelledGuest: row.Contact, CancelledDate: row.Details.Date,
 		}
 		return
@@ -112,11 +111,11 @@ func (r *Reading) parse(record *record, row *Row) {
 
 // Blame returns a problem with value in the row at. name is the meaning of the column, as in --column. The problem
 // shows the heading that the file uses for it.
-func (r *Reading) Blame(at Place, name, value, cause string) *Problem {
+func (r *Reading) Blame(at Location, name, value, cause string) *Problem {
 	l := r.layouts[slices.IndexFunc(r.layouts, func(l *layout) bool { return l.sheet == at.Sheet })]
 	found, _ := knownHeading(name)
 
-	problem := &Problem{Place: at, Column: l.name(found.column), Value: value, Cause: cause}
+	problem := &Problem{Location: at, Column: l.name(found.column), Value: value, Cause: cause}
 	if found.column == colEventID && !l.has(colEventID) {
 		problem.Column = l.name(colDate)
 	}
@@ -157,7 +156,7 @@ func (p *rowParser) check(c column, err error) *Problem {
 		return nil
 	}
 
-	problem := &Problem{Place: p.row.Place, Column: p.name(c), Value: p.cell(c), Cause: cause(err), Kind: kindOf(err)}
+	problem := &Problem{Location: p.row.Location, Column: p.name(c), Value: p.cell(c), Cause: cause(err), Kind: kindOf(err)}
 	if tolerance, optional := tolerances[c]; optional && p.has(c) {
 		problem.Without, problem.Tolerance = p.ignoring[c], tolerance
 	}
@@ -369,8 +368,7 @@ func (p *rowParser) readOtherDetails() {
 			number, err := parseCount(p.text(c), uint32(row.Min), uint32(row.Max), p.separator == ';')
 			p.check(c, err)
 
-			isDefault := number == 0 || number == uint32(row.Min) && row.Level() > p.options.Level
-			if isDefault {
+			if number == 0 {
 				p.clear(row)
 			} else {
 				*value = number
@@ -392,12 +390,9 @@ func (p *rowParser) readOtherDetails() {
 	}
 }
 
-// clear records that a cell resets the field row to its default. That is unnecessary at a feature level without the
-// field, where every event has the default.
+// clear records that a cell resets the field row to its default.
 func (p *rowParser) clear(row *field.Field) {
-	if row.Level() <= max(p.options.Level, feature.BoxOffice.Level()) {
-		p.row.Zeros = append(p.row.Zeros, dems.Parameter(row.Parameter))
-	}
+	p.row.Zeros = append(p.row.Zeros, dems.Parameter(row.Parameter))
 }
 
 func (p *rowParser) city() dems.City {

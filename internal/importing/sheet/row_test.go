@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// expectRows reads tables at level 3, and compares the rows without the notes.
+// expectRows reads tables with ownOptions, and compares the rows without the notes.
 func expectRows(t *testing.T, tables map[string]string, flags ...string) {
 	t.Helper()
 
@@ -184,7 +184,6 @@ func TestIDsAndTypes(t *testing.T) {
 		"event,type\n1,東京":                                "error: 2 to 32 letters and digits",
 	}, "add-types")
 
-	expect(t, "level 2", reading([]byte("event,customer\nTORM040331,243"), "", testOptions()), "error: needs level 3")
 }
 
 func TestTexts(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/importing/sheet/when"
 )
 
@@ -380,7 +379,7 @@ func (p *rowParser) setEnd(start, end point) {
 		p.fail(end.clockColumn, "the event ends before it begins, at %s", details.StartTime)
 	case last == first: // many programmes list the hours after midnight under the previous day
 		p.row.LastDay = first
-	case timed && end.clock.Time == when.Day && feature.Has(p.options.Level, feature.OneEnd):
+	case timed && end.clock.Time == when.Day:
 		// 24:00 is stored as 00:00, which would end the event as its last day begins.
 		details.EndDate = cmp.Or(addDays(last, 1), last)
 	case overnight && last == addDays(first, 1):
@@ -397,7 +396,6 @@ func (p *rowParser) checkPlaced() {
 		return
 	}
 
-	const noTime = "the time is missing: enter one, such as 19:00, or a slot: morning, afternoon or evening"
 	row := p.row
 
 	var problem *Problem
@@ -406,14 +404,12 @@ func (p *rowParser) checkPlaced() {
 		problem = p.fail(colEventID, "the cell is empty: enter an event ID, such as TORM100531")
 	case !row.Details.Date.Valid():
 		problem = p.fail(colDate, "the date is missing: enter one, such as 2031-03-04")
-	case row.Slot != 0 || row.Details.Title != "" && p.options.HasCatalogue():
+	case row.Slot != 0 || row.Details.Title != "":
 		return
 	case p.has(colSlot):
 		problem = p.fail(colSlot, "the cell is empty: enter morning, afternoon or evening")
-	case row.Details.Title != "":
-		problem = p.fail(colStartTime, "%s; an event without one %s", noTime, NeedsCatalogue)
 	default:
-		problem = p.fail(colStartTime, noTime)
+		problem = p.fail(colStartTime, "the time is missing: enter one, such as 19:00, or a slot: morning, afternoon or evening")
 	}
 	problem.Without = nil
 }

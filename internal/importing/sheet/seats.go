@@ -76,7 +76,7 @@ func (p *rowParser) companions() (sum uint32) {
 		if yes, known := parseBoolean(text); yes {
 			count = 1
 		} else if err != nil && !known && text != "" {
-			p.row.Problems = append(p.row.Problems, &Problem{Place: p.row.Place, Column: heading, Value: text, Cause: err.Error()})
+			p.row.Problems = append(p.row.Problems, &Problem{Location: p.row.Location, Column: heading, Value: text, Cause: err.Error()})
 		}
 		sum += count
 	}

@@ -12,12 +12,12 @@ import (
 	"dems"
 )
 
-// testOptions are those of a manager in Toronto who gives --type seminar at level 2.
+// testOptions are those of a manager in Toronto who gives --type seminar.
 func testOptions() Options {
 	user, _ := dems.ParseUserID("TORM0001")
 	cities := dems.DefaultCities()
 
-	return Options{User: user, Catalogue: dems.Catalogue{Cities: cities}, Level: 2, Type: "seminar", CityNamed: func(name string) (dems.City, error) {
+	return Options{User: user, Catalogue: dems.Catalogue{Cities: cities}, Type: "seminar", CityNamed: func(name string) (dems.City, error) {
 		for _, city := range cities {
 			if strings.EqualFold(city.Name, name) {
 				return city.City, nil
@@ -27,10 +27,10 @@ func testOptions() Options {
 	}}
 }
 
-// ownOptions are testOptions at level 3, with some flags such as "year=2031".
+// ownOptions are testOptions with a date, a time zone and types, and with some flags such as "year=2031".
 func ownOptions(flags ...string) Options {
 	options := testOptions()
-	options.Level, options.Today = 3, time.Date(2030, 6, 1, 0, 0, 0, 0, time.UTC)
+	options.Today = time.Date(2030, 6, 1, 0, 0, 0, 0, time.UTC)
 	options.Catalogue.Zones = []dems.CityZone{{City: options.User.City, Zone: dems.DefaultZone}}
 	for _, name := range []string{"conference", "seminar", "tradeshow", "play"} {
 		options.Catalogue.Types = append(options.Catalogue.Types, dems.NamedType{Name: name})

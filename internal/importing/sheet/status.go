@@ -205,7 +205,7 @@ func (p *rowParser) saysNo(s *statusColumn) bool {
 			Excerpt(p.heading(s.index)), p.key(s.index))
 	case p.hasBookings() || mayCancel(text):
 		p.row.Problems = append(p.row.Problems,
-			&Problem{Place: p.row.Place, Column: p.heading(s.index), Value: text, Cause: s.cause, Fix: s.fix})
+			&Problem{Location: p.row.Location, Column: p.heading(s.index), Value: text, Cause: s.cause, Fix: s.fix})
 	case p.reading.statuses < notedStatuses:
 		before := len(p.reading.Notes)
 		p.reading.note("rows with the status %s are imported like the others", Excerpt(text))

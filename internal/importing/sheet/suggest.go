@@ -259,7 +259,7 @@ func (r *Reading) noteIgnored(l *layout) {
 		r.DateFlag = &dateFlag
 	}
 
-	takesID := !l.has(colEventID) && !l.hasBookings() && r.options.HasCatalogue()
+	takesID := !l.has(colEventID) && !l.hasBookings()
 	for _, like := range []*regexp.Regexp{likeID, likeKey, anyHeading} {
 		at := l.findID(like)
 		if takesID && at >= 0 && r.IDFlag == nil && !l.profiles[at].repeats && l.profiles[at].mostly(isBareEventID) {

@@ -21,7 +21,7 @@ type Texts struct {
 	// Document is the whole file in UTF-8 if its format is JSON. There is no table then.
 	Document []byte
 
-	Header   Place
+	Header   Location
 	Headings []string // a column without a heading has its letters here
 	Rows     []TextRow
 
@@ -33,7 +33,7 @@ type Texts struct {
 
 // TextRow is a row of Texts.
 type TextRow struct {
-	Place
+	Location
 	Cells   []string       // on one line each, and without the .0 of a whole number
 	Faults  map[int]string // why cells have no value, by their index
 	Problem *Problem       // of the whole row, or nil
@@ -98,7 +98,7 @@ func textsOf(f *File, err error) (*Texts, error) {
 
 func (t *Texts) takeHeader(tables []*table) error {
 	t.table = tables[0]
-	t.Header = Place{Sheet: t.table.sheet, Row: t.table.number}
+	t.Header = Location{Sheet: t.table.sheet, Row: t.table.number}
 
 	var sheets profile
 	for _, other := range tables {
@@ -119,7 +119,7 @@ func (t *Texts) takeHeader(tables []*table) error {
 }
 
 func (f *File) textRow(r *record) TextRow {
-	row := TextRow{Place: f.place(r), Cells: make([]string, len(r.Cells)), Problem: r.Problem}
+	row := TextRow{Location: f.location(r), Cells: make([]string, len(r.Cells)), Problem: r.Problem}
 	for i, text := range r.Cells {
 		if strings.ContainsFunc(text, input.IsSpace) {
 			text = oneLine(text)
@@ -130,7 +130,7 @@ func (f *File) textRow(r *record) TextRow {
 	}
 
 	if row.Problem != nil {
-		row.Problem.Place = row.Place
+		row.Problem.Location = row.Location
 	}
 	if len(r.Faults) > 0 {
 		row.Faults = make(map[int]string)

@@ -69,17 +69,14 @@ func (r *Reading) addTypes(labels map[string]string, exact bool) {
 
 // unknownType returns the cause of a row whose type the cluster does not have.
 func (r *Reading) unknownType() string {
-	switch {
-	case !r.options.HasCatalogue():
-		return "enter conference, seminar or tradeshow; another type " + NeedsCatalogue
-	case r.options.AddTypes:
+	if r.options.AddTypes {
 		return "the cluster has no such type, and no room for more types"
 	}
 	return "the cluster has no such type; --add-types adds it"
 }
 
 func (r *Reading) addTypesFlag() *Flag {
-	if !r.options.HasCatalogue() || r.options.AddTypes {
+	if r.options.AddTypes {
 		return nil
 	}
 	return &Flag{Name: FlagAddTypes, Why: "adds the types that the cluster does not have; a type cannot be removed"}
@@ -126,7 +123,7 @@ func (r *Reading) suggestTypesAsTitles(l *layout) {
 // typeFlag returns the --type to advise for rows without a type. For bookings, it must be a type that already exists.
 func (r *Reading) typeFlag(bookings bool) *Flag {
 	flag := &Flag{Name: FlagType, Value: "seminar", Why: "the type of rows without one; choose the name"}
-	if r.options.HasCatalogue() && !bookings {
+	if !bookings {
 		flag.Value = "event"
 	}
 	return flag

@@ -60,14 +60,11 @@ func (l *ArchivedList) Add(seat *dems.BookingBody) {
 
 // eventCells returns the first values of guestColumns, and seatCells the others.
 func eventCells(event *dems.EventBody) []string {
-	return []string{event.Key().TypeString(), event.ID.String(), dems.PlaceOf(event.ID, &event.Details).Date.String(), event.Title}
+	return []string{event.Key().TypeString(), event.ID.String(), dems.StartOf(event.ID, &event.Details).Date.String(), event.Title}
 }
 
 func seatCells(seat *dems.BookingBody) []string {
-	ticket, checkedIn := "", ""
-	if seat.Ticket != 0 { // the first feature levels have no tickets
-		ticket = strconv.FormatUint(seat.Ticket, 10)
-	}
+	ticket, checkedIn := strconv.FormatUint(seat.Ticket, 10), ""
 	if !seat.CheckedIn.IsZero() {
 		checkedIn = seat.CheckedIn.UTC().Format(time.RFC3339Nano)
 	}

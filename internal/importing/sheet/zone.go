@@ -40,10 +40,7 @@ func namesUTC(zone string) bool {
 func (p *rowParser) zone() (*time.Location, error) {
 	city := p.row.City
 	name := p.options.Catalogue.Zone(city)
-	switch {
-	case !p.options.HasCatalogue():
-		return nil, errors.New("the city's time zone " + NeedsCatalogue)
-	case name == "":
+	if name == "" {
 		return nil, fmt.Errorf("%s has no time zone; set one with demsctl city add --zone", city)
 	}
 

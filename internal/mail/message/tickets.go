@@ -8,7 +8,6 @@ import (
 
 	"dems"
 	"dems/internal/calendar"
-	"dems/internal/feature"
 	"dems/internal/language"
 )
 
@@ -198,7 +197,7 @@ func (p *page) attachCalendar(events []Event) {
 		caption.Title = p.inline(event.title())
 		entries = append(entries, calendar.Entry{
 			Event: event.Key, Caption: caption, Description: p.lines(describeBooking(event, p.message.Name)),
-			Zone: event.Zone, Revision: event.Revision, Level: feature.OneEnd.Level(),
+			Zone: event.Zone, Revision: event.Revision,
 		})
 	}
 

@@ -107,7 +107,7 @@ func newEvent(key dems.EventKey) *event {
 }
 
 // chronology returns the position of e in chronological order, which includes its date.
-func (e *event) chronology() dems.Place { return dems.PlaceOf(e.key.ID, &e.details) }
+func (e *event) chronology() dems.EventStart { return dems.StartOf(e.key.ID, &e.details) }
 
 func (e *event) seatsPerCustomer() int { return max(1, int(e.details.SeatsPerCustomer)) }
 

@@ -26,26 +26,44 @@ func (l *Ledger) SetLevel(level uint8) { l.level = level }
 
 // localEnd returns what the clocks in the city of an event show at its end, as a time in UTC.
 func (l *Ledger) localEnd(id dems.EventID, d *dems.Details) time.Time {
-	end := dems.LocalEndOf(id, d)
+	first := cmp.Or(id.Date, d.Date)
+	last := cmp.Or(d.EndDate, first)
+	if d.StartTime == 0 || d.EndTime == 0 {
+		return midnightOf(last).AddDate(0, 0, 1)
+	}
 
-	// If the end time is not after the start time, LocalEndOf puts the end on the day after endDate. From level 9 on,
-	// an event of several days ends on its endDate.
-	hasLateEnd := d.EndTime != 0 && d.EndTime <= d.StartTime
-	if hasLateEnd && d.EndDate.Compare(cmp.Or(id.Date, d.Date)) > 0 && feature.Has(l.level, feature.OneEnd) {
-		return end.AddDate(0, 0, -1)
+	hour, minute := d.EndTime.Clock()
+	end := midnightOf(last).Add(time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute)
+
+	// From level 9 on, an event of several days ends on its endDate, whatever its times are.
+	endsOnLast := last.Compare(first) > 0 && feature.Has(l.level, feature.OneEnd)
+	if d.EndTime <= d.StartTime && !endsOnLast {
+		return end.AddDate(0, 0, 1)
 	}
 	return end
 }
 
+func midnightOf(d dems.Date) time.Time {
+	return time.Date(2000+int(d.Year), time.Month(d.Month), int(d.Day), 0, 0, 0, 0, time.UTC)
+}
+
 // IsOver reports whether an event is over at the time of SetTime.
 func (l *Ledger) IsOver(event dems.EventView) bool {
-	if !feature.Has(l.level, feature.OneEnd) {
-		return event.IsOver(l.now)
-	}
+	id, d := event.Key.ID, cmp.Or(event.Details, &dems.Details{})
 
 	// The day that is current in the last time zone must have begun at or after the event's end.
 	dayBegan := l.now.Add(-12 * time.Hour).Truncate(24 * time.Hour)
-	return !dayBegan.Before(l.localEnd(event.Key.ID, cmp.Or(event.Details, &dems.Details{})))
+	if feature.Has(l.level, feature.OneEnd) {
+		return !dayBegan.Before(l.localEnd(id, d))
+	}
+
+	// Below level 9, only an event with a custom ID and no endDate can last into the next day, but not into 2100.
+	lastDay := midnightOf(cmp.Or(d.EndDate, id.Date, d.Date))
+	isOvernight := id.IsOwn() && d.EndDate == dems.Date{} && d.EndTime > dems.NewTimeOfDay(0, 0) && d.EndTime < d.StartTime
+	if next := lastDay.AddDate(0, 0, 1); isOvernight && next.Year() < 2100 {
+		lastDay = next
+	}
+	return dayBegan.After(lastDay)
 }
 
 func (l *Ledger) isOver(e *event) bool {

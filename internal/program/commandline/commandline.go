@@ -184,3 +184,16 @@ func Version(linked string) string {
 	}
 	return cmp.Or(linked, text)
 }
+
+// Before adds a step to the end of a command's PreRunE.
+func Before(command *cobra.Command, step func() error) {
+	earlier := command.PreRunE
+	command.PreRunE = func(command *cobra.Command, arguments []string) error {
+		if earlier != nil {
+			if err := earlier(command, arguments); err != nil {
+				return err
+			}
+		}
+		return step()
+	}
+}

@@ -85,3 +85,8 @@ func warnOfReplacedValues(command *cobra.Command) {
 		}
 	})
 }
+
+func logsJSON(command *cobra.Command) bool {
+	format := command.Flag("log-format")
+	return format != nil && strings.EqualFold(format.Value.String(), "json")
+}

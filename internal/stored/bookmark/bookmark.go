@@ -28,7 +28,7 @@ func OfChange(cluster string, position dems.Position, at time.Time) string {
 	var data [20]byte
 	binary.BigEndian.PutUint64(data[:], uint64(at.UnixMilli()))
 	binary.BigEndian.PutUint64(data[8:], position.Index)
-	binary.BigEndian.PutUint32(data[16:], position.Place)
+	binary.BigEndian.PutUint32(data[16:], position.Offset)
 
 	hash := fnv.New64a()
 	_, _ = hash.Write(data[:]) // it never fails

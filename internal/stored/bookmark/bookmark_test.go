@@ -10,7 +10,7 @@ import (
 // Consumers have stored these.
 func TestChecksNeverChange(t *testing.T) {
 	const cluster = "5f0c2a9e00112233445566778899aabb"
-	position, at := dems.Position{Index: 812, Place: 17}, time.Date(2031, 5, 1, 9, 0, 0, 1e6, time.UTC)
+	position, at := dems.Position{Index: 812, Offset: 17}, time.Date(2031, 5, 1, 9, 0, 0, 1e6, time.UTC)
 
 	for want, check := range map[string]string{
 		"812.17":                      "",

@@ -25,7 +25,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/stored/legacy"
-	"dems/node"
+	"dems/node/offline"
 	"dems/node/storage"
 )
 
@@ -178,13 +178,13 @@ func TestBackups(t *testing.T) {
 			t.Fatalf("%s: %d of %d bytes: %v", name, size, len(data), err)
 		}
 
-		restored := must(node.Restore(t.Context(), bytes.NewReader(data), nil, dir))
+		restored := must(offline.Restore(t.Context(), bytes.NewReader(data), nil, dir)).Head
 		if !reflect.DeepEqual(restored, head) || storage.IsLegacy(dir) {
 			t.Errorf("%s: verified %+v, restored %+v", name, head, restored)
 		}
 
 		var again bytes.Buffer
-		must(node.Recover(t.Context(), dir, &again))
+		must(offline.Recover(t.Context(), dir, 0, &again))
 		wantWhole(t, again.Bytes(), name)
 	}
 }
@@ -201,7 +201,7 @@ func TestFolders(t *testing.T) {
 			}
 
 			var data bytes.Buffer
-			recovered, err := node.Recover(t.Context(), dir, &data)
+			recovered, err := offline.Recover(t.Context(), dir, 0, &data)
 			check(t, err)
 			if len(recovered.Notes) != 1 || recovered.Level != cluster.Level1 {
 				t.Errorf("level %d, notes %q", recovered.Level, recovered.Notes)
@@ -255,7 +255,7 @@ func TestDamagedFolders(t *testing.T) {
 		}
 
 		var data bytes.Buffer
-		recovered, err := node.Recover(t.Context(), dir, &data)
+		recovered, err := offline.Recover(t.Context(), dir, 0, &data)
 		switch {
 		case test.refusal != "":
 			named := strings.Contains(fmt.Sprint(err), test.refusal)
@@ -278,14 +278,14 @@ func TestDamagedFolders(t *testing.T) {
 
 func TestStaleTailIsLeftOut(t *testing.T) {
 	dir := unpack(t, "compacted")
-	next := must(node.Recover(t.Context(), dir, io.Discard)).Head.ID.Index + 1
+	next := must(offline.Recover(t.Context(), dir, 0, io.Discard)).Head.ID.Index + 1
 
 	entry := raft.Log{Index: next, Term: 1, Data: []byte("never committed")}
 	entry.Extensions = legacy.EntryChecksum(entry.Index, entry.Term, byte(entry.Type), entry.Data)
 	store := must(raftboltdb.NewBoltStore(filepath.Join(dir, "raft.db")))
 	check(t, errors.Join(store.StoreLog(&entry), store.Close()))
 
-	recovered, err := node.Recover(t.Context(), dir, io.Discard)
+	recovered, err := offline.Recover(t.Context(), dir, 0, io.Discard)
 	if err != nil || !strings.Contains(fmt.Sprint(recovered.Notes), "left out") {
 		t.Errorf("%q, %v", recovered.Notes, err)
 	}

@@ -13,17 +13,11 @@ const (
 	MaxReplyBytes = 2 << 20
 )
 
-// Source is a node that provides its applied entries. One of an older version returns BadRequest.
+// Source is a node that provides its applied entries.
 type Source interface {
 	// Entries waits until the node has applied the entry at request.Last. The reply ends before that entry if it
 	// reaches ReplyBytes, or if the node no longer has the next entry.
-	Entries(ctx context.Context, request Request) (Reply, error)
-}
-
-// Request asks for the entries from After+1 to Last. If Last is 0, it only asks which entries the node has.
-type Request struct {
-	After, Last uint64
-	OnlyHash    bool // omit Reply.Encoded
+	Entries(ctx context.Context, request cluster.EntriesRequest) (Reply, error)
 }
 
 // Reply is what one node claims. Its Cluster is zero.
@@ -39,12 +33,6 @@ type Confirmed struct {
 	Range
 	Newest          uint64 // the last entry that a majority had applied
 	Agreeing, Asked int
-}
-
-// RequestFields encodes or decodes a request.
-func RequestFields(c *cluster.Codec, r *Request) {
-	c.Uints(&r.After, &r.Last)
-	c.Flag(&r.OnlyHash)
 }
 
 // ReplyFields encodes or decodes a reply.

@@ -67,7 +67,6 @@ type Archive struct {
 	// archived is the list of level-1 logs that archiveLevel1 last acted on. It is valid only if isArchived is true.
 	archived   []cluster.Level1Log
 	isArchived bool
-	hasWarned  bool // warnOfLevel1 has logged its warning
 }
 
 // Open opens the level-1 records, the sealed segments and the rendered city logs in config.Dir.

@@ -10,7 +10,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/node/citylog"
-	"dems/node/internal/offline"
+	"dems/node/offline"
 )
 
 // persistTimeout bounds how long a snapshot waits for the city logs to be durable.

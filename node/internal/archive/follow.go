@@ -22,24 +22,8 @@ func (a *Archive) AwaitRoom() { a.segments.AwaitRoom() }
 // Append appends records, the lines that applied entries produce at feature level 1, to the city logs. Follow must have
 // been called for those entries.
 func (a *Archive) Append(records []fsm.Record) {
-	if len(records) > 0 && a.config.NoCityLogs {
-		a.warnOfLevel1()
-	}
-
 	a.logs.Append(records)
 	a.archiveLevel1()
-}
-
-// warnOfLevel1 logs once why the node writes city logs despite NoCityLogs. It logs nothing while the node is catching
-// up, because the node may only be replaying entries from before the feature level was raised.
-func (a *Archive) warnOfLevel1() {
-	if a.hasWarned || !a.config.Phase.Ready.Load() || a.segments.View().HasBegun() {
-		return
-	}
-
-	a.hasWarned = true
-	a.config.Logger.Warn("at level 1 the city logs are replicated data, so this node writes them despite --no-city-logs " +
-		"until you run demsctl cluster upgrade")
 }
 
 // OfferReads adds facts, which are reads that went through the Raft log, to the logs of reads of the cities concerned.

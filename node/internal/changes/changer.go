@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -131,7 +132,7 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 	}
 
 	change.Level = cmp.Or(change.Level, cluster.MaxLevel)
-	if change.Kind == cluster.Raise && view.HasLevel(change.Level) {
+	if change.Kind == cluster.Raise && change.Level == view.Topology.Level {
 		return cluster.Changed{Index: view.Topology.Index}, nil // the cluster already has that level
 	}
 
@@ -237,7 +238,7 @@ func (c *Changer) isBehindRouter(change *cluster.Change, found *quorum.Sighting)
 // Order fills in the fields of change that the leader determines, and appends it to the log without further checks.
 //
 // Apart from the time, these fields matter only for a raise of the feature level: a new secret for ticket codes, and
-// the addresses from this node's flags. The raise that gives the cluster its ID also uses that ID, and the list of
+// the nodes' addresses. The raise that gives the cluster its ID also uses that ID, and the list of
 // history that was missing from the backup that the cluster was restored from.
 func (c *Changer) Order(ctx context.Context, change cluster.Change) error {
 	change.Time = c.Clock.Now()
@@ -253,13 +254,30 @@ func (c *Changer) Order(ctx context.Context, change cluster.Change) error {
 		change.KeepFrom, change.LostLogs = lacks.KeepFrom, lacks.Logs
 	}
 
-	change.Sites = nil
-	for _, id := range c.Flags.Founders() {
-		change.Sites = append(change.Sites, cluster.Site{Node: id, Phase: cluster.Joined, Address: c.Flags.Peers[id]})
-	}
+	change.Sites = c.sites()
 
 	_, err := c.Log.Propose(ctx, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: change}))
 	return err
+}
+
+// sites returns the nodes in this node's flags, with their addresses. A cluster at level 1 may have other members, if the
+// operator has dropped a lost node from --peers. The raise would be rejected without them, so they get the address that
+// they last registered.
+func (c *Changer) sites() (sites []cluster.Site) {
+	addresses := make(map[cluster.NodeID]string)
+	c.State.View(func(machine *fsm.Machine) {
+		if !machine.Topology().HasID() {
+			for _, node := range machine.RegisteredNodes() {
+				addresses[cluster.NodeID(node.ID)] = node.Address
+			}
+		}
+	})
+	maps.Copy(addresses, c.Flags.Peers)
+
+	for _, id := range slices.Sorted(maps.Keys(addresses)) {
+		sites = append(sites, cluster.Site{Node: id, Phase: cluster.Joined, Address: addresses[id]})
+	}
+	return sites
 }
 
 // Replace implements cluster.Replica.

@@ -7,9 +7,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/feature"
 	"dems/internal/peer/ask"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/node/internal/directory"
 	"dems/quorum"
@@ -34,7 +32,7 @@ const (
 // an entry only if the offsets differ from those in the state, so an idle cluster's log does not grow.
 type Zones struct {
 	Database Database
-	Peer     func(cluster.NodeID) replica.Server // nil for an unknown node
+	Peer     func(cluster.NodeID) cluster.Replica // nil for an unknown node
 	Voters   func() quorum.Voters
 }
 
@@ -43,7 +41,7 @@ type Zones struct {
 func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []cluster.ZoneOffsets) {
 	c.State.View(func(machine *fsm.Machine) {
 		zones, offsets, areNeeded := machine.Zones()
-		if !areNeeded && !change.Settings.ClosesAtEnd() || !feature.Has(machine.Level(), feature.ShowEnds) {
+		if !areNeeded && !change.Settings.ClosesAtEnd() {
 			return
 		}
 
@@ -159,7 +157,7 @@ func (c *Changer) gatherOffsets(
 	defer cancel()
 
 	question := func(ctx context.Context, voter cluster.Incarnation) (offsets []cluster.ZoneOffsets) {
-		var atlas replica.Atlas = c.Zones.Database
+		var atlas cluster.Atlas = c.Zones.Database
 		if voter.Node != c.Flags.Self {
 			atlas = c.Zones.Peer(voter.Node)
 		}

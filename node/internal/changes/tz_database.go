@@ -11,7 +11,7 @@ import (
 // Database loads a time zone by name from one node's tz database. A nil Database uses zone.Load.
 type Database func(name string) (*time.Location, error)
 
-// Offsets implements replica.Atlas. It returns one element for each of zones. An unknown zone has no periods.
+// Offsets implements cluster.Atlas. It returns one element for each of zones. An unknown zone has no periods.
 func (load Database) Offsets(_ context.Context, zones []string) ([]cluster.ZoneOffsets, error) {
 	if load == nil {
 		load = zone.Load

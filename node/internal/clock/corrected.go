@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 
@@ -71,4 +70,4 @@ func (c *Clock) Now() time.Time {
 // MaxAhead is how far the timestamp of an entry may be ahead of the nodes' clocks. The state machine takes its time
 // from these timestamps, so an entry that is far ahead would make idempotency keys expire early. It would also stop
 // that time from advancing, so that convictions far apart would count as within one hour, and lead to quarantine.
-const MaxAhead = replica.MaxAhead
+const MaxAhead = cluster.MaxAhead

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
+	"dems/internal/lineage"
 	"dems/node/storage"
 	"dems/transport"
 )
@@ -64,8 +64,8 @@ func (d *Directory) Peer(id cluster.NodeID) cluster.Replica {
 	return nil
 }
 
-// Server is like Peer, but returns the wider interface that has all of a node's calls.
-func (d *Directory) Server(id cluster.NodeID) replica.Server {
+// LineagePeer is like Peer, but returns the calls with which nodes compare their committed entries.
+func (d *Directory) LineagePeer(id cluster.NodeID) lineage.Peer {
 	if client := d.client(id); client != nil {
 		return client
 	}

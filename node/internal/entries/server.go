@@ -29,7 +29,7 @@ type Server struct {
 }
 
 // Entries implements logfile.Source.
-func (s *Server) Entries(ctx context.Context, request logfile.Request) (logfile.Reply, error) {
+func (s *Server) Entries(ctx context.Context, request cluster.EntriesRequest) (logfile.Reply, error) {
 	if err := s.MayAnswer(); err != nil {
 		return logfile.Reply{}, err
 	}

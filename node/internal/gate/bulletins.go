@@ -28,7 +28,7 @@ type posted struct {
 	senders senders
 }
 
-// Post implements replica.Board. It stores own, the caller's bulletin, and returns those of the other front ends. The
+// Post implements cluster.Replica. It stores own, the caller's bulletin, and returns those of the other front ends. The
 // name comes from the caller's certificate, so no front end can post for another.
 func (g *Gate) Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bulletin, error) {
 	role, name, _ := transport.Caller(ctx)

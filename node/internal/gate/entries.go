@@ -4,19 +4,20 @@ import (
 	"context"
 
 	"dems/access"
+	"dems/cluster"
 	"dems/internal/stored/logfile"
 )
 
 // Entries implements logfile.Source, for auditors and operators, because the log contains the secrets of the ticket
 // codes. The call comes several times a second, so it is not logged. In a drill, the entries may be wrong.
-func (g *Gate) Entries(ctx context.Context, request logfile.Request) (logfile.Reply, error) {
+func (g *Gate) Entries(ctx context.Context, request cluster.EntriesRequest) (logfile.Reply, error) {
 	if _, err := g.Authority.check(ctx, "read the Raft log", access.Auditor, access.Operator); err != nil {
 		return logfile.Reply{}, err
 	}
 	return g.entries(ctx, request)
 }
 
-func (g *Gate) entries(ctx context.Context, request logfile.Request) (logfile.Reply, error) {
+func (g *Gate) entries(ctx context.Context, request cluster.EntriesRequest) (logfile.Reply, error) {
 	reply, err := g.Node.Entries(ctx, request)
 	if err == nil && g.Faults.Lies() {
 		g.falsify(reply.Encoded)

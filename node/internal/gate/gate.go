@@ -7,7 +7,6 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/internal/lineage"
-	"dems/internal/peer/replica"
 	"dems/internal/stored/logfile"
 	"dems/node/internal/faults"
 	"dems/node/internal/lifecycle"
@@ -21,8 +20,8 @@ import (
 // wrong. A call that a fault leaves unanswered is not carried out, so its outcome is certain. These faults do not
 // affect the node's calls to itself.
 //
-// Gate deliberately does not embed Node. A new method of replica.Server must either be declared here with its check, or
-// be added to Public. Until then the code does not compile, so no call is left unchecked by accident.
+// Gate deliberately does not embed Node. A new method of transport.Handler must either be declared here with its check,
+// or be added to Public. Until then the code does not compile, so no call is left unchecked by accident.
 type Gate struct {
 	Public
 	lineage.Peer // a *Lineage, which checks its callers itself
@@ -38,7 +37,7 @@ type Gate struct {
 	Deletion  Deletion
 	Raft      *lifecycle.Raft
 	Peers     interface {
-		Server(id cluster.NodeID) replica.Server
+		Peer(id cluster.NodeID) cluster.Replica
 	}
 	// ReplaceFor starts the replacement of node id, and records that by has requested it.
 	ReplaceFor func(ctx context.Context, id cluster.NodeID, by string) error
@@ -48,7 +47,7 @@ type Gate struct {
 	board board
 }
 
-var _ replica.Server = (*Gate)(nil)
+var _ transport.Handler = (*Gate)(nil)
 
 // Guarded has the node's calls that the gate wraps, to check permissions or to falsify the results in a drill.
 type Guarded interface {
@@ -57,7 +56,7 @@ type Guarded interface {
 	cluster.SegmentServer
 	cluster.StateSaver
 	logfile.Source
-	replica.ResultsAwaiter
+	AwaitResults(ctx context.Context, session, batch uint64) (cluster.BatchReply, error)
 	Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error)
 	Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error
 	Results(ctx context.Context, session, batch uint64) (cluster.BatchReply, error)
@@ -68,9 +67,9 @@ type Guarded interface {
 
 // Public has the calls that any server with a valid certificate may make. The gate passes them on unchanged.
 type Public interface {
-	replica.Auditor
-	replica.Witness
-	replica.Atlas
+	cluster.Auditor
+	cluster.Testifier
+	cluster.Atlas
 	Status(ctx context.Context) (cluster.NodeStatus, error)
 	Health(ctx context.Context) (cluster.Health, error)
 	ReadIndex(ctx context.Context) (uint64, error)
@@ -152,7 +151,7 @@ func (g *Gate) Results(ctx context.Context, session, number uint64) (cluster.Bat
 	return g.durableReply(g.Node.Results(ctx, session, number))
 }
 
-// AwaitResults implements replica.ResultsAwaiter.
+// AwaitResults implements cluster.Replica.
 func (g *Gate) AwaitResults(ctx context.Context, session, number uint64) (cluster.BatchReply, error) {
 	if err := g.Proposals.checkSession(ctx, session); err != nil {
 		return cluster.BatchReply{}, err
@@ -208,14 +207,10 @@ func (g *Gate) Change(ctx context.Context, change cluster.Change) (cluster.Chang
 		return cluster.Changed{}, err
 	}
 
-	if change.Kind == cluster.Raise && change.Level == 0 {
-		change.Level = cluster.Level2 // servers of version 0.2.0 send no level, and support none above 2
-	}
-
 	role, _, _ := transport.Caller(ctx)
-	leader := g.Peers.Server(g.Raft.Member().Leader())
+	leader := g.Peers.Peer(g.Raft.Member().Leader())
 	if role == transport.RoleFrontEnd && leader != nil {
-		return relayChange(ctx, leader, change)
+		return leader.Change(ctx, change)
 	}
 
 	change.By = via(ctx, who)

@@ -6,12 +6,11 @@ import (
 
 	"dems/access"
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/node/internal/decoding"
 	"dems/transport"
 )
 
-// TimeWrite implements replica.LeaderJudge, for front ends. It times only what a correct leader would accept, so that a
+// TimeWrite implements cluster.LeaderJudge, for front ends. It times only what a correct leader would accept, so that a
 // faulty front end cannot cause a complaint.
 func (g *Gate) TimeWrite(ctx context.Context, entry []byte) error {
 	if _, err := g.Raft.Running(); err != nil {
@@ -41,7 +40,7 @@ func (g *Gate) TimeWrite(ctx context.Context, entry []byte) error {
 	return g.Judge.TimeWrite(ctx, name, entry, &decoded)
 }
 
-// Consult implements replica.LeaderJudge.
+// Consult implements cluster.LeaderJudge.
 func (g *Gate) Consult(ctx context.Context, theirs cluster.Complaint) (cluster.LeaderReport, error) {
 	if role, _, _ := transport.Caller(ctx); role != transport.RoleNode {
 		theirs = cluster.Complaint{}
@@ -49,8 +48,8 @@ func (g *Gate) Consult(ctx context.Context, theirs cluster.Complaint) (cluster.L
 	return g.Judge.Report(theirs), nil
 }
 
-// Depose implements replica.LeaderJudge, for operators.
-func (g *Gate) Depose(ctx context.Context, demand replica.Demand) error {
+// Depose implements cluster.LeaderJudge, for operators.
+func (g *Gate) Depose(ctx context.Context, demand cluster.Demand) error {
 	if _, err := g.Authority.authorize(ctx, "replace a leader that has not handed over", access.Operator); err != nil {
 		return err
 	}

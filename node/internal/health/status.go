@@ -50,8 +50,7 @@ func (r *Reporter) Status(context.Context) (cluster.NodeStatus, error) {
 		ID: r.Flags.Self, Incarnation: r.Folder.Marker.Incarnation, Address: r.Flags.Peers[r.Flags.Self],
 		Version: r.Version, Fresh: r.KnowsNothing(), Ready: r.Phase.Ready.Load(), Leader: member.Leader(),
 		Term: member.Term(), Backup: r.Folder.Marker.Backup, Short: r.Shortage.Last(), Time: r.Now(),
-		MaxLevel: cluster.MaxLevel, Topology: r.Peers.Topology(), Outdated: r.Endpoint.OutdatedFrontEnds(),
-		Older: r.Endpoint.OlderFrontEnds(),
+		MaxLevel: cluster.MaxLevel, Topology: r.Peers.Topology(), Older: r.Endpoint.OlderFrontEnds(),
 	}
 	if status.Fresh {
 		status.Founders = r.Flags.Founders()

@@ -141,7 +141,7 @@ func (s *Store) sources() []cluster.NodeID {
 }
 
 func (s *Store) ask(ctx context.Context, id cluster.NodeID, seg cluster.Segment) (packed, facts []byte, err error) {
-	peer := s.config.Peers.Server(id)
+	peer := s.config.Peers.Peer(id)
 	if peer == nil {
 		return nil, nil, errors.New("it is no longer a peer")
 	}

@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/stored/durable"
 	"dems/internal/stored/segment"
 	"dems/internal/wait"
@@ -31,7 +30,7 @@ var errStopped = errors.New("the history is closed")
 // Peers are the other nodes.
 type Peers interface {
 	Peers() (ids []cluster.NodeID, changed <-chan struct{})
-	Server(id cluster.NodeID) replica.Server // nil if id is not a peer
+	Peer(id cluster.NodeID) cluster.Replica // nil if id is not a peer
 }
 
 // Config connects a store with its node.

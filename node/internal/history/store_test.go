@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/stored/segment"
 )
 
@@ -38,7 +37,7 @@ type peer struct {
 
 func (p *peer) Peers() ([]cluster.NodeID, <-chan struct{}) { return []cluster.NodeID{"n2"}, nil }
 
-func (p *peer) Server(cluster.NodeID) replica.Server { return replica.Complete(p) }
+func (p *peer) Peer(cluster.NodeID) cluster.Replica { return p }
 
 func (p *peer) Segment(context.Context, uint64) ([]byte, error) { return p.packed, nil }
 

@@ -16,35 +16,36 @@ import (
 	"dems/quorum"
 )
 
-// foundersTimeout is how long a proposal waits for the initial nodes to register before it is rejected.
+// foundersTimeout is how long a proposal waits for the initial nodes and the feature level before it is rejected.
 const foundersTimeout = time.Second
 
-// Founders completes the bootstrapping of a new or restored cluster. That takes two steps: all initial nodes
-// ("founders") register, and then the leader sets the feature level and the cluster's ID. Its methods are safe for
-// concurrent use.
+// Founders holds back the entries of front ends until the cluster can serve them. A new or restored cluster needs two
+// steps for that: all initial nodes ("founders") register, and then the leader sets the feature level and the cluster's
+// ID. An existing cluster below cluster.Floor needs only the second. Its methods are safe for concurrent use.
 type Founders struct {
 	Flags  directory.Flags
 	Backup cluster.BackupID // the backup that the cluster was restored from; zero if none
 	Logger *slog.Logger
 	Phase  *lifecycle.Phase
 	Raft   *lifecycle.Raft
+	Floor  *Floor
 	State  interface {
 		View(look func(*fsm.Machine))
 		Wait(ctx context.Context, index uint64) error
 	}
 
-	founded atomic.Bool // Await has seen that bootstrapping is complete
+	founded atomic.Bool // Await has seen that nothing is missing
 }
 
-// Await returns nil once an entry of the given kind may be appended to the log. Entries from front ends wait up to
-// foundersTimeout for bootstrapping to complete, and all others pass immediately.
+// Await returns nil once an entry of the given kind may be appended to the log. Entries from front ends and time
+// entries wait up to foundersTimeout for Finish, and all others pass immediately.
 //
 // Only the registration lets the other nodes recognise an initial node that has lost its data, and keep it from
 // bootstrapping again. So the cluster must hold no client's data until all initial nodes have registered.
 func (f *Founders) Await(ctx context.Context, kind cluster.EntryKind) error {
-	isFromFrontEnd := kind == cluster.BatchEntry || kind == cluster.RegisterFrontEndEntry ||
-		kind == cluster.RevocationEntry
-	if !isFromFrontEnd || f.founded.Load() {
+	hasToWait := kind == cluster.BatchEntry || kind == cluster.RegisterFrontEndEntry ||
+		kind == cluster.RevocationEntry || kind == cluster.TimeEntry
+	if !hasToWait || f.founded.Load() {
 		return nil
 	}
 
@@ -57,14 +58,18 @@ func (f *Founders) Await(ctx context.Context, kind cluster.EntryKind) error {
 			return nil
 		}
 
-		if f.State.Wait(ctx, index+1) != nil {
-			return cluster.NewReplicaError(cluster.NotApplied,
-				fmt.Errorf("the cluster is bootstrapping and is waiting for the nodes %v to register", awaited))
+		if f.State.Wait(ctx, index+1) == nil {
+			continue
 		}
+		reason := fmt.Errorf("the cluster is being raised to feature level %d", level)
+		if len(awaited) > 0 {
+			reason = fmt.Errorf("the cluster is bootstrapping and is waiting for the nodes %v to register", awaited)
+		}
+		return cluster.NewReplicaError(cluster.NotApplied, reason)
 	}
 }
 
-// missing returns what bootstrapping still lacks in the current state, whose index is index. awaited lists the initial
+// missing returns what the cluster still lacks in the current state, whose index is index. awaited lists the initial
 // nodes that have not registered. level is the feature level that the leader has yet to set, or 0.
 func (f *Founders) missing() (index uint64, awaited []cluster.NodeID, level cluster.Level) {
 	f.State.View(func(machine *fsm.Machine) {
@@ -74,31 +79,43 @@ func (f *Founders) missing() (index uint64, awaited []cluster.NodeID, level clus
 		case len(members) == 0 || index <= f.Backup.Index: // the first configuration has not been applied yet
 			awaited = f.Flags.Founders()
 		case !machine.Topology().HasID():
-			awaited, level = quorum.AwaitedFounders(members, &registry), machine.FoundingLevel()
+			awaited = quorum.AwaitedFounders(members, &registry)
+			level = max(machine.FoundingLevel(), cluster.Floor)
+		case machine.Level() < cluster.Floor:
+			level = cluster.Floor
 		}
 	})
 	return index, awaited, level
 }
 
-// Finish completes bootstrapping. Once all initial nodes have registered, the node that is the leader calls order with
-// the change that sets the cluster's feature level and ID. Every node runs Finish, because any of them may become the
-// leader. It returns when the change is applied or not needed, or when ctx ends.
+// Finish sets the cluster's feature level and ID. Once all initial nodes have registered, the node that is the leader
+// calls order with that change. Every node runs Finish, because any of them may become the leader. It returns nil when
+// the change is applied or not needed, or when ctx ends. Its only error is ErrOlderPeer.
 //
-// The change is needed because every log starts at level 1, even in a new cluster. It sets the highest level that all
-// initial nodes allow with --level.
-func (f *Founders) Finish(ctx context.Context, order func(context.Context, cluster.Change) error) {
+// A new cluster needs the change because every log starts at level 1. It gets the highest level that all initial nodes
+// allow with --level. No cluster gets less than cluster.Floor, and one that has an ID keeps it.
+func (f *Founders) Finish(ctx context.Context, order func(context.Context, cluster.Change) error) error {
 	var failure condition.Condition
 	for ctx.Err() == nil {
 		index, awaited, level := f.missing()
 		if len(awaited) == 0 && level == 0 {
-			failure.Clear(f.Logger, "the new cluster's feature level is set")
-			return
+			failure.Clear(f.Logger, "the cluster's feature level is set")
+			return nil
+		}
+
+		// A leader is ready only once it has replayed its log, so level is not that of an earlier state.
+		isDue := len(awaited) == 0 && f.Raft.Member().IsLeader() && f.Phase.Ready.Load()
+		raise := cluster.Change{Kind: cluster.Raise, Level: level}
+		if isDue {
+			if err := f.Floor.prepare(ctx, &raise); err != nil {
+				return err
+			}
 		}
 
 		attempt, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(searchInterval))
-		if len(awaited) == 0 && f.Raft.Member().IsLeader() && f.Phase.Ready.Load() {
-			if err := order(attempt, cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
-				failure.Report(f.Logger, slog.LevelInfo, "the new cluster's feature level could not be set yet", "error", err)
+		if isDue {
+			if err := order(attempt, raise); err != nil {
+				failure.Report(f.Logger, severityOf(err), "the cluster's feature level could not be set yet", "error", err)
 				<-attempt.Done() // pause before the next attempt
 			}
 		}
@@ -106,6 +123,16 @@ func (f *Founders) Finish(ctx context.Context, order func(context.Context, clust
 		_ = f.State.Wait(attempt, index+1)
 		cancel()
 	}
+	return nil
+}
+
+// severityOf returns how to log err, the failure of a raise. Most pass by themselves, such as a change of leader. A
+// rejection needs the operator, for example to add a member's address to --peers.
+func severityOf(err error) slog.Level {
+	if cluster.KindOf(err) == cluster.BadRequest {
+		return slog.LevelError
+	}
+	return slog.LevelInfo
 }
 
 // AwaitsSelf reports whether this node is ready, but is an initial node that has not registered yet. If it crashed now,

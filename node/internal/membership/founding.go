@@ -56,7 +56,7 @@ func (j *Joiner) bootstrap(ctx context.Context) (goal uint64, err error) {
 		if err := j.Record.checkNew(); err != nil {
 			return 0, err
 		}
-		if err := j.Folder.WishLevel(cmp.Or(j.Level, cluster.MaxLevel)); err != nil {
+		if err := j.Folder.WishLevel(max(cmp.Or(j.Level, cluster.MaxLevel), cluster.Floor)); err != nil {
 			return 0, err
 		}
 	}
@@ -167,8 +167,8 @@ func (j *Joiner) askConsent(ctx context.Context, id cluster.NodeID) error {
 				status.Founders, j.Flags.Founders())
 		}
 		members := quorum.Roster{Members: status.Members}
-		return fmt.Errorf("it belongs to a cluster of %v, but --peers lists %v; to add this node, run: demsctl "+
-			"cluster upgrade --yes && %s", members.Nodes(), j.Flags.Founders(), j.addCommand())
+		return fmt.Errorf("it belongs to a cluster of %v, but --peers lists %v; to add this node, run: %s",
+			members.Nodes(), j.Flags.Founders(), j.addCommand())
 	default:
 		return errPeerUnready
 	}

@@ -160,7 +160,7 @@ func (s *Split) sendAlarms(ctx context.Context, found rivals) {
 		defer visited.Close()
 		return visited.Alarm(ctx, transport.Alarm{IsGivenUp: !found[address].IsGivenUp, Since: found[address].Since})
 	}
-	// Errors are ignored: the next round sends the alarms again, and version 0.6.0 does not accept them at all.
+	// Errors are ignored: the next round sends the alarms again.
 	for range ask.All(ctx, slices.Collect(maps.Keys(found)), send) {
 	}
 }

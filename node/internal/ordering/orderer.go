@@ -23,8 +23,8 @@ type Orderer struct {
 	Time  *Timekeeper
 	Peers cluster.Directory
 	State interface{ Applied() uint64 }
-	// AwaitFounders returns nil once an entry of the given kind may be proposed. In a new cluster, entries from front
-	// ends have to wait until all initial nodes have registered.
+	// AwaitFounders returns nil once an entry of the given kind may be proposed. Entries from front ends have to wait
+	// until all initial nodes have registered, and the cluster has reached cluster.Floor.
 	AwaitFounders func(context.Context, cluster.EntryKind) error
 	// LacksDurability reports whether a write might not survive a restart, because the Raft log file was deleted on
 	// this node, or on so many others that no majority has one. It does not block.

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"dems/cluster"
-	"dems/internal/feature"
 	"dems/node/election"
 )
 
@@ -32,15 +31,7 @@ func (s *salts) of(term uint64) uint64 {
 	return s.salt
 }
 
-// salted adds the current term's salt to entry, if the feature level supports salts. It is for entries that can issue
-// tickets: batches and time entries.
-//
-// The caller has called settle, so this node has applied every raise of the feature level from earlier terms. A raise
-// that is not applied yet was proposed by this leader, and carries a fresh random secret. The state machine derives a
-// salt from that secret, so an unsalted entry that follows the raise is safe.
+// salted adds the current term's salt to entry. It is for entries that can issue tickets: batches and time entries.
 func (k *Timekeeper) salted(member *election.Member, entry []byte) []byte {
-	if level, _ := k.State.NeedsTime(); !feature.Has(level, feature.Tickets) {
-		return entry
-	}
 	return cluster.Salt(entry, k.salts.of(member.Term()))
 }

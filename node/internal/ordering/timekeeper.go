@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/feature"
 	"dems/internal/wait"
 	"dems/node/election"
 	"dems/node/internal/clock"
@@ -40,12 +39,14 @@ type Timekeeper struct {
 		IsOutdated(now cluster.Time) bool
 	}
 	Before func(ctx context.Context, entry []byte) error // see node.Hooks.Proposing; may be nil
+	// AwaitFounders is the same as Orderer.AwaitFounders.
+	AwaitFounders func(context.Context, cluster.EntryKind) error
 
 	// State.NeedsTime says whether batches need a stamp, but it reflects only applied entries. An entry that is still
 	// in flight may create the first hold, after which the next batch needs a stamp too. These two fields account for
 	// such entries.
 	settled atomic.Uint64 // the term in which settle last succeeded; 0 if it has to run again
-	pending atomic.Int64  // proposals in flight with commands of level 2 or higher, which may involve the time
+	pending atomic.Int64  // proposals in flight with commands that may involve the time
 
 	salts salts
 }
@@ -57,7 +58,7 @@ func (k *Timekeeper) propose(
 ) (*state.Response, error) {
 
 	needs := decoded.Batch.Level()
-	timed := feature.Has(needs, feature.BoxOffice)
+	timed := cluster.MayInvolveTime(needs)
 	if timed {
 		k.pending.Add(1)
 		defer k.pending.Add(-1)
@@ -128,8 +129,7 @@ func (k *Timekeeper) stamp(
 		return nil, err
 	}
 
-	level, needsTime := k.State.NeedsTime()
-	if !feature.Has(level, feature.BoxOffice) || !needsTime && !pending {
+	if _, needsTime := k.State.NeedsTime(); !needsTime && !pending {
 		return batch, nil
 	}
 
@@ -207,7 +207,9 @@ func (k *Timekeeper) proposeTimeIfDue(ctx context.Context, member *election.Memb
 		return min(duePeriod, due.Sub(now.AtLeast))
 	}
 
-	if k.settle(ctx, member) != nil { // salted needs the current feature level
+	// An expiry can issue tickets to waiting customers. It has to follow the raise, which brings today's rules, and makes
+	// a restored cluster skip the ticket numbers that the previous one may have issued.
+	if k.AwaitFounders(ctx, cluster.TimeEntry) != nil || k.settle(ctx, member) != nil {
 		return duePeriod
 	}
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: now})

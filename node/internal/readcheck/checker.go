@@ -10,7 +10,6 @@ import (
 
 	"dems/cluster"
 	"dems/internal/peer/ask"
-	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/internal/program/crash"
 	"dems/internal/wait"
@@ -40,7 +39,7 @@ const (
 
 // Voter is a node that a check asks for samples.
 type Voter interface {
-	Sample(ctx context.Context, request replica.SampleRequest) (cluster.Sample, error)
+	Sample(ctx context.Context, request cluster.SampleRequest) (cluster.Sample, error)
 }
 
 // Checker checks the nodes about which front ends have sent hints. Its methods are safe for concurrent use.
@@ -65,8 +64,8 @@ type Checker struct {
 	suspects map[cluster.Incarnation]*hints
 }
 
-// Hint implements replica.ReadChecker.
-func (c *Checker) Hint(_ context.Context, hint replica.Hint) error {
+// Hint implements cluster.ReadChecker.
+func (c *Checker) Hint(_ context.Context, hint cluster.Hint) error {
 	// A node can't convict itself, and a hint about a replaced incarnation says nothing about its successor.
 	who := hint.Suspect
 	if who.Node == c.Self || !c.State.Voters().Counts(who.Node, who.Number) {
@@ -120,7 +119,7 @@ func (c *Checker) restAfter(took time.Duration) time.Duration {
 }
 
 // takeDue returns the suspect whose check has been due the longest, with its reads. It returns no reads if none is due.
-func (c *Checker) takeDue() (who cluster.Incarnation, reads []replica.Read) {
+func (c *Checker) takeDue() (who cluster.Incarnation, reads []cluster.Read) {
 	voters := c.State.Voters()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -145,7 +144,7 @@ func (c *Checker) takeDue() (who cluster.Incarnation, reads []replica.Read) {
 
 // check tries to reproduce a fault of who with reads, and tells the manager. It returns the reads to check again later.
 // That includes one that shows the fault, so that a node that can't be replaced is cleared once it is right again.
-func (c *Checker) check(ctx context.Context, who cluster.Incarnation, reads []replica.Read) (open []replica.Read, isReproduced bool) {
+func (c *Checker) check(ctx context.Context, who cluster.Incarnation, reads []cluster.Read) (open []cluster.Read, isReproduced bool) {
 	for _, read := range reads {
 		began := c.State.Applied()
 		switch outcome, last := c.checkRead(ctx, who, read); outcome {
@@ -154,7 +153,7 @@ func (c *Checker) check(ctx context.Context, who cluster.Incarnation, reads []re
 				Node: who.Node, Incarnation: who.Number, Index: max(began, last.own.Index), WrongRead: true,
 				Expected: last.own.Digest, Answered: last.suspect.Digest,
 			})
-			return []replica.Read{read}, true
+			return []cluster.Read{read}, true
 		case quorum.CheckInconclusive:
 			open = append(open, read)
 		}
@@ -169,11 +168,11 @@ func (c *Checker) check(ctx context.Context, who cluster.Incarnation, reads []re
 
 // checkRead repeats read until who has got it wrong quorum.WrongReads times, or right that many times in a row. It also
 // returns the last round.
-func (c *Checker) checkRead(ctx context.Context, who cluster.Incarnation, read replica.Read) (quorum.CheckOutcome, round) {
+func (c *Checker) checkRead(ctx context.Context, who cluster.Incarnation, read cluster.Read) (quorum.CheckOutcome, round) {
 	wrong, rightInARow := 0, 0
 	period, late := firstPeriod, lateness{}
 	for misses := 0; misses < maxMisses; {
-		r := c.sampleAll(ctx, who, replica.SampleRequest{Read: read, MinIndex: c.State.Applied(), Period: period}, late)
+		r := c.sampleAll(ctx, who, cluster.SampleRequest{Read: read, MinIndex: c.State.Applied(), Period: period}, late)
 		wait.For(ctx, c.restAfter(r.took))
 
 		switch {
@@ -218,7 +217,7 @@ type round struct {
 // sampleAll sends request to all voters, and returns as soon as their samples show whether who is wrong, or can't show
 // it any more. Voters that are late get the request earlier than the others.
 func (c *Checker) sampleAll(
-	ctx context.Context, who cluster.Incarnation, request replica.SampleRequest, late lateness,
+	ctx context.Context, who cluster.Incarnation, request cluster.SampleRequest, late lateness,
 ) (r round) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
@@ -270,7 +269,7 @@ func (c *Checker) sampleAll(
 }
 
 // sample returns the sample of voter, or nil if it provides none. The error is that of the request.
-func (c *Checker) sample(ctx context.Context, voter cluster.Incarnation, request replica.SampleRequest) (*cluster.Sample, error) {
+func (c *Checker) sample(ctx context.Context, voter cluster.Incarnation, request cluster.SampleRequest) (*cluster.Sample, error) {
 	node := c.Voter(voter.Node)
 	if node == nil {
 		return nil, nil
@@ -281,10 +280,7 @@ func (c *Checker) sample(ctx context.Context, voter cluster.Incarnation, request
 		sample, err = node.Sample(ctx, request)
 		return err
 	})
-	switch {
-	case replica.Lacks(err): // it runs an older version, which matches no program
-		return &cluster.Sample{Voter: voter}, nil
-	case err != nil || sample.Voter != voter:
+	if err != nil || sample.Voter != voter {
 		return nil, err
 	}
 	return &sample, nil

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -27,7 +26,7 @@ var suspect = cluster.Incarnation{Node: "n3", Number: 1}
 // fakeCluster has three voters, of which n1 checks n3.
 type fakeCluster struct {
 	checker *Checker
-	kind    replica.ReadKind // of the reads in hints
+	kind    cluster.ReadKind // of the reads in hints
 
 	wrongEvery   atomic.Int64          // the suspect gets every nth sample wrong; 0 means none
 	isDown       atomic.Bool           // the suspect doesn't respond
@@ -40,7 +39,7 @@ type fakeCluster struct {
 
 func withCluster(t *testing.T, test func(t *testing.T, c *fakeCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &fakeCluster{kind: replica.QueryRead}
+		c := &fakeCluster{kind: cluster.QueryRead}
 		c.checker = &Checker{
 			Self: "n1", Logger: slog.New(slog.DiscardHandler), State: c, Manager: c, MayAnswer: c.mayAnswer,
 			Voter: func(id cluster.NodeID) Voter { return fakeVoter{c, id} },
@@ -71,7 +70,7 @@ func (c *fakeCluster) mayAnswer() error {
 
 func (c *fakeCluster) sendHints(about cluster.Incarnation, count int) {
 	for range count {
-		_ = c.checker.Hint(context.Background(), replica.Hint{Suspect: about, Read: replica.Read{Kind: c.kind}})
+		_ = c.checker.Hint(context.Background(), cluster.Hint{Suspect: about, Read: cluster.Read{Kind: c.kind}})
 	}
 }
 
@@ -89,7 +88,7 @@ type fakeVoter struct {
 	id cluster.NodeID
 }
 
-func (v fakeVoter) Sample(ctx context.Context, _ replica.SampleRequest) (cluster.Sample, error) {
+func (v fakeVoter) Sample(ctx context.Context, _ cluster.SampleRequest) (cluster.Sample, error) {
 	wait.For(ctx, sampleTime)
 	sample := cluster.Sample{Voter: cluster.Incarnation{Node: v.id, Number: 1}, Program: cluster.Program{Go: "go"}, Index: appliedIndex}
 	if err := v.ownError.Load(); err != nil && v.id == v.checker.Self {
@@ -200,7 +199,7 @@ func TestFindingIsDroppedOnlyIfItsReadHasBecomeImpossible(t *testing.T) {
 
 func TestInconclusiveExportIsGivenUpUnlessItWasWrong(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
-		c.kind = replica.ExportRead
+		c.kind = cluster.ExportRead
 		c.isDown.Store(true)
 		c.sendHints(suspect, hintsForCheck)
 		time.Sleep(time.Hour)
@@ -225,10 +224,10 @@ func TestInconclusiveExportIsGivenUpUnlessItWasWrong(t *testing.T) {
 // hangingVoter never responds to a request for one kind of read.
 type hangingVoter struct {
 	Voter
-	hangsOn replica.ReadKind
+	hangsOn cluster.ReadKind
 }
 
-func (v hangingVoter) Sample(ctx context.Context, request replica.SampleRequest) (cluster.Sample, error) {
+func (v hangingVoter) Sample(ctx context.Context, request cluster.SampleRequest) (cluster.Sample, error) {
 	if request.Read.Kind == v.hangsOn {
 		<-ctx.Done()
 		return cluster.Sample{}, ctx.Err()
@@ -237,7 +236,7 @@ func (v hangingVoter) Sample(ctx context.Context, request replica.SampleRequest)
 }
 
 // hang makes node hang on one kind of read. It must be called before the first hint.
-func (c *fakeCluster) hang(node cluster.NodeID, kind replica.ReadKind) {
+func (c *fakeCluster) hang(node cluster.NodeID, kind cluster.ReadKind) {
 	c.checker.Voter = func(id cluster.NodeID) Voter {
 		if id == node {
 			return hangingVoter{fakeVoter{c, id}, kind}
@@ -248,10 +247,10 @@ func (c *fakeCluster) hang(node cluster.NodeID, kind replica.ReadKind) {
 
 func TestSilentSuspectDoesNotDelayTheCheckOfAnother(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
-		c.hang("n2", replica.SegmentRead)
+		c.hang("n2", cluster.SegmentRead)
 		for number := range uint64(maxReads) {
-			read := replica.Read{Kind: replica.SegmentRead, Segment: cluster.Segment{Number: number}}
-			_ = c.checker.Hint(t.Context(), replica.Hint{Suspect: cluster.Incarnation{Node: "n2", Number: 1}, Read: read})
+			read := cluster.Read{Kind: cluster.SegmentRead, Segment: cluster.Segment{Number: number}}
+			_ = c.checker.Hint(t.Context(), cluster.Hint{Suspect: cluster.Incarnation{Node: "n2", Number: 1}, Read: read})
 		}
 		time.Sleep(time.Second)
 
@@ -270,7 +269,7 @@ func TestSilentThirdVoterGetsLessTimeThanTheSuspect(t *testing.T) {
 		c.wrongEvery.Store(1)
 
 		began := time.Now()
-		r := c.checker.sampleAll(t.Context(), suspect, replica.SampleRequest{Read: replica.Read{Kind: c.kind}}, nil)
+		r := c.checker.sampleAll(t.Context(), suspect, cluster.SampleRequest{Read: cluster.Read{Kind: c.kind}}, nil)
 		if took, want := time.Since(began), 2*sampleTime+peerPatience; took != want || r.outcome != quorum.CheckInconclusive {
 			t.Errorf("got the outcome %d after %v, want an inconclusive one after %v", r.outcome, took, want)
 		}
@@ -280,17 +279,17 @@ func TestSilentThirdVoterGetsLessTimeThanTheSuspect(t *testing.T) {
 // alteredVoter changes the samples of another voter.
 type alteredVoter struct {
 	Voter
-	alter func(sample *cluster.Sample, request replica.SampleRequest)
+	alter func(sample *cluster.Sample, request cluster.SampleRequest)
 }
 
-func (v alteredVoter) Sample(ctx context.Context, request replica.SampleRequest) (cluster.Sample, error) {
+func (v alteredVoter) Sample(ctx context.Context, request cluster.SampleRequest) (cluster.Sample, error) {
 	sample, err := v.Voter.Sample(ctx, request)
 	v.alter(&sample, request)
 	return sample, err
 }
 
 // alter changes the samples of node. It must be called before the first hint.
-func (c *fakeCluster) alter(node cluster.NodeID, alter func(*cluster.Sample, replica.SampleRequest)) {
+func (c *fakeCluster) alter(node cluster.NodeID, alter func(*cluster.Sample, cluster.SampleRequest)) {
 	others := c.checker.Voter
 	c.checker.Voter = func(id cluster.NodeID) Voter {
 		if id == node {
@@ -311,10 +310,10 @@ func TestSampleCountsOnlyForTheVoterThatWasAsked(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, func(t *testing.T, c *fakeCluster) {
-				c.alter(test.asked, func(sample *cluster.Sample, _ replica.SampleRequest) { sample.Voter = test.claimed })
+				c.alter(test.asked, func(sample *cluster.Sample, _ cluster.SampleRequest) { sample.Voter = test.claimed })
 				c.wrongEvery.Store(1)
 
-				r := c.checker.sampleAll(t.Context(), suspect, replica.SampleRequest{}, nil)
+				r := c.checker.sampleAll(t.Context(), suspect, cluster.SampleRequest{}, nil)
 				if len(r.all) != 2 || r.outcome != quorum.CheckInconclusive {
 					t.Errorf("got the outcome %d from %+v, want an inconclusive one from the two other voters", r.outcome, r.all)
 				}
@@ -326,12 +325,12 @@ func TestSampleCountsOnlyForTheVoterThatWasAsked(t *testing.T) {
 func TestPeriodDoublesWhileTheNodesMissEachOther(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
 		var periods []int64
-		c.alter(suspect.Node, func(sample *cluster.Sample, request replica.SampleRequest) {
+		c.alter(suspect.Node, func(sample *cluster.Sample, request cluster.SampleRequest) {
 			periods = append(periods, request.Period.Milliseconds())
 			sample.Index++
 		})
 
-		outcome, _ := c.checker.checkRead(t.Context(), suspect, replica.Read{})
+		outcome, _ := c.checker.checkRead(t.Context(), suspect, cluster.Read{})
 		want := []int64{25, 50, 100, 200, 400, 800, 800, 800} // up to lastPeriod, for maxMisses rounds
 		if outcome != quorum.CheckInconclusive || !slices.Equal(periods, want) {
 			t.Errorf("got the outcome %d after the periods %v, want an inconclusive one after %v", outcome, periods, want)
@@ -341,12 +340,12 @@ func TestPeriodDoublesWhileTheNodesMissEachOther(t *testing.T) {
 
 func TestTwoWrongSamplesConvictNobody(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
-		c.alter(suspect.Node, func(sample *cluster.Sample, _ replica.SampleRequest) {
+		c.alter(suspect.Node, func(sample *cluster.Sample, _ cluster.SampleRequest) {
 			if c.samples.Load() <= 2 {
 				sample.Digest[0]++
 			}
 		})
-		if outcome, _ := c.checker.checkRead(t.Context(), suspect, replica.Read{}); outcome != quorum.CheckCleared {
+		if outcome, _ := c.checker.checkRead(t.Context(), suspect, cluster.Read{}); outcome != quorum.CheckCleared {
 			t.Errorf("got the outcome %d, want the suspect to be cleared", outcome)
 		}
 	})
@@ -369,34 +368,12 @@ func TestNodeChecksNeitherItselfNorWhileCatchingUp(t *testing.T) {
 	})
 }
 
-// oldVoter runs a version that has no samples.
-type oldVoter struct{}
-
-func (oldVoter) Sample(context.Context, replica.SampleRequest) (cluster.Sample, error) {
-	return cluster.Sample{}, replica.ErrNoReadChecks
-}
-
-// If that counted as silence, the check would be repeated until the suspect is upgraded.
-func TestSuspectWithAnOlderVersionIsCleared(t *testing.T) {
-	withCluster(t, func(t *testing.T, c *fakeCluster) {
-		c.checker.Voter = func(id cluster.NodeID) Voter {
-			if id == suspect.Node {
-				return oldVoter{}
-			}
-			return fakeVoter{c, id}
-		}
-		if outcome, _ := c.checker.checkRead(t.Context(), suspect, replica.Read{}); outcome != quorum.CheckCleared {
-			t.Errorf("got the outcome %d, want the suspect to be cleared", outcome)
-		}
-	})
-}
-
 func TestFailureWhileCatchingUpClearsNobody(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
 		c.isDown.Store(true)
 		c.isCatchingUp.Store(true)
 		c.ownError.Store(new(c.mayAnswer()))
-		if outcome, _ := c.checker.checkRead(t.Context(), suspect, replica.Read{}); outcome != quorum.CheckInconclusive {
+		if outcome, _ := c.checker.checkRead(t.Context(), suspect, cluster.Read{}); outcome != quorum.CheckInconclusive {
 			t.Errorf("got the outcome %d, want an inconclusive one", outcome)
 		}
 	})

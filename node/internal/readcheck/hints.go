@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dems/internal/peer/replica"
+	"dems/cluster"
 	"dems/quorum"
 )
 
@@ -25,8 +25,8 @@ const (
 // it, because a bug usually affects only some reads.
 type hints struct {
 	count  int
-	reads  []replica.Read // the newest first
-	open   []replica.Read // at most one, which the last check did not clear; hints never displace it
+	reads  []cluster.Read // the newest first
+	open   []cluster.Read // at most one, which the last check did not clear; hints never displace it
 	due    time.Time      // when the next check is due; zero if none is
 	repeat time.Duration  // the pause before the last repetition of a check
 
@@ -36,7 +36,7 @@ type hints struct {
 }
 
 // add counts a hint about read.
-func (h *hints) add(read replica.Read, now time.Time) {
+func (h *hints) add(read cluster.Read, now time.Time) {
 	h.keep(append(slices.Clone(h.open), read), h.reads)
 	h.count++
 	if h.count == quorum.WrongReads {
@@ -45,18 +45,18 @@ func (h *hints) add(read replica.Read, now time.Time) {
 }
 
 // take returns the reads for a check that begins now.
-func (h *hints) take() []replica.Read {
+func (h *hints) take() []cluster.Read {
 	reads := h.reads
 	*h = hints{isRunning: true, repeat: h.repeat, hasFinding: h.hasFinding, exportChecks: h.exportChecks}
 	return reads
 }
 
 // finish records the results of Checker.check.
-func (h *hints) finish(open []replica.Read, isReproduced bool, now time.Time) {
+func (h *hints) finish(open []cluster.Read, isReproduced bool, now time.Time) {
 	h.isRunning = false
 	h.hasFinding = isReproduced || h.hasFinding && len(open) > 0
 
-	isExport := func(read replica.Read) bool { return read.Kind == replica.ExportRead }
+	isExport := func(read cluster.Read) bool { return read.Kind == cluster.ExportRead }
 	h.exportChecks++
 	switch {
 	case h.hasFinding || !slices.ContainsFunc(open, isExport): // only another check can withdraw a finding
@@ -69,7 +69,7 @@ func (h *hints) finish(open []replica.Read, isReproduced bool, now time.Time) {
 }
 
 // checkAgain schedules another check of reads. If there are none, the next check needs new hints.
-func (h *hints) checkAgain(reads []replica.Read, now time.Time) {
+func (h *hints) checkAgain(reads []cluster.Read, now time.Time) {
 	if len(reads) == 0 {
 		h.repeat = 0
 		return
@@ -84,10 +84,10 @@ func (h *hints) checkAgain(reads []replica.Read, now time.Time) {
 }
 
 // keep sets h.reads to the first maxReads different ones of preferred and others.
-func (h *hints) keep(preferred, others []replica.Read) {
+func (h *hints) keep(preferred, others []cluster.Read) {
 	h.reads = nil
 	for _, read := range slices.Concat(preferred, others) {
-		isKept := slices.ContainsFunc(h.reads, func(kept replica.Read) bool { return reflect.DeepEqual(kept, read) })
+		isKept := slices.ContainsFunc(h.reads, func(kept cluster.Read) bool { return reflect.DeepEqual(kept, read) })
 		if !isKept && len(h.reads) < maxReads {
 			h.reads = append(h.reads, read)
 		}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -28,7 +27,7 @@ type sellingVoter struct {
 	id cluster.NodeID
 }
 
-func (v sellingVoter) Sample(ctx context.Context, request replica.SampleRequest) (cluster.Sample, error) {
+func (v sellingVoter) Sample(ctx context.Context, request cluster.SampleRequest) (cluster.Sample, error) {
 	if v.id == v.slow {
 		wait.For(ctx, v.before)
 	}
@@ -65,7 +64,7 @@ func TestSlowVoterIsComparedDuringASale(t *testing.T) {
 					Self: "n1", Logger: slog.New(slog.DiscardHandler), State: &c,
 					Voter: func(id cluster.NodeID) Voter { return sellingVoter{&c, id} },
 				}
-				if got, _ := checker.checkRead(t.Context(), suspect, replica.Read{}); got != want {
+				if got, _ := checker.checkRead(t.Context(), suspect, cluster.Read{}); got != want {
 					t.Errorf("%s, wrong %t: got the outcome %d, want %d", name, isWrong, got, want)
 				}
 			})

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/program/crash"
 	"dems/internal/program/pace"
 	"dems/internal/stored/logfile"
@@ -26,7 +25,7 @@ var errNoResult = cluster.NewReplicaError(cluster.NotReady, errors.New("the node
 type Reads interface {
 	cluster.FeedSource
 	cluster.SegmentServer
-	EntriesForSample(ctx context.Context, request logfile.Request) (logfile.Reply, error)
+	EntriesForSample(ctx context.Context, request cluster.EntriesRequest) (logfile.Reply, error)
 	Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error)
 }
 
@@ -38,23 +37,23 @@ type Sampler struct {
 	Applied func() uint64
 }
 
-// Sample implements replica.ReadChecker.
-func (s *Sampler) Sample(ctx context.Context, request replica.SampleRequest) (cluster.Sample, error) {
+// Sample implements cluster.ReadChecker.
+func (s *Sampler) Sample(ctx context.Context, request cluster.SampleRequest) (cluster.Sample, error) {
 	sampling := &state.Sampling{Period: request.Period}
 	ctx = state.WithSampling(ctx, sampling)
 
 	var result []byte
 	var err error
 	switch read := &request.Read; read.Kind {
-	case replica.QueryRead:
+	case cluster.QueryRead:
 		result, err = s.query(ctx, read.Query, request.MinIndex)
-	case replica.HistoryRead:
+	case cluster.HistoryRead:
 		result, err = s.history(ctx, read.Known, request.MinIndex)
-	case replica.ExportRead:
+	case cluster.ExportRead:
 		result, err = s.export(ctx, read, request.MinIndex)
-	case replica.SegmentRead: // a sealed segment never changes, so the index stays 0
+	case cluster.SegmentRead: // a sealed segment never changes, so the index stays 0
 		result, err = s.segment(ctx, read.Segment)
-	case replica.EntriesRead:
+	case cluster.EntriesRead:
 		result, sampling.Index, err = s.entries(ctx, read.Entries)
 	default:
 		err = errNoResult
@@ -89,7 +88,7 @@ func (s *Sampler) history(ctx context.Context, known cluster.HistoryMark, minInd
 }
 
 // export returns the digests that the node announces for an export, and those of the parts that it then delivers.
-func (s *Sampler) export(ctx context.Context, read *replica.Read, minIndex uint64) (result []byte, err error) {
+func (s *Sampler) export(ctx context.Context, read *cluster.Read, minIndex uint64) (result []byte, err error) {
 	errComplete := errors.New("the export is complete") // makes Export return, which otherwise keeps the export
 	request := cluster.ExportRequest{Ticket: rand.Uint64(), City: read.Export.City, MinIndex: minIndex, Index: math.MaxUint64}
 
@@ -131,7 +130,7 @@ func (s *Sampler) segment(ctx context.Context, described cluster.Segment) ([]byt
 
 // entries returns what identifies a range of the Raft log, and the index at which this node's range ends. It leaves out
 // what a node records by itself: its refusals, and the time and configuration with which it has started a new log.
-func (s *Sampler) entries(ctx context.Context, request logfile.Request) (result []byte, last uint64, err error) {
+func (s *Sampler) entries(ctx context.Context, request cluster.EntriesRequest) (result []byte, last uint64, err error) {
 	request.OnlyHash = false
 	reply, err := s.Reads.EntriesForSample(ctx, request)
 	if err != nil {

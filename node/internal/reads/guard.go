@@ -28,8 +28,8 @@ const (
 )
 
 // guard keeps a read that panics or hangs from harming the other reads in its request, and blocks reads that are known
-// to hang. A read that panics or is blocked gets the zero Answer, which front ends of every version report as an
-// internal error. guard implements bugs.Work.
+// to hang. A read that panics or is blocked gets the zero Answer, which front ends report as an internal error.
+// guard implements bugs.Work.
 type guard struct {
 	server  *Server
 	task    *bugs.Task

@@ -184,7 +184,7 @@ func (s *Server) Results(_ context.Context, session, number uint64) (cluster.Bat
 	return reply, nil
 }
 
-// AwaitResults implements replica.ResultsAwaiter.
+// AwaitResults implements cluster.Replica.
 func (s *Server) AwaitResults(ctx context.Context, session, number uint64) (cluster.BatchReply, error) {
 	b, err := s.Recent.Await(ctx, s.Phase.Ended, session, number)
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 
 	"dems/cluster"
 	"dems/internal/peer/ask"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/node/internal/bugs"
 	"dems/node/storage"
@@ -46,7 +45,7 @@ type Config struct {
 	Peers  interface {
 		All() []cluster.NodeID
 		Topology() cluster.Topology
-		Server(id cluster.NodeID) replica.Server
+		Peer(id cluster.NodeID) cluster.Replica
 	}
 	// The methods of State must not take the state's lock, because they are also called while an entry holds it.
 	State interface {
@@ -122,7 +121,7 @@ func (a *Agreement) Stuck() uint64 {
 	return 0
 }
 
-// Testify implements replica.Witness. It works even before the node has caught up, and while it rebuilds its state.
+// Testify implements cluster.Testifier. It works even before the node has caught up, and while it rebuilds its state.
 func (a *Agreement) Testify(context.Context) (cluster.Testimony, error) {
 	state := a.config.State
 	said := cluster.Testimony{Node: state.Node(), IsVoter: a.isVoter(), Applied: state.Applied()}
@@ -358,7 +357,7 @@ func (a *Agreement) ask(ctx context.Context, timeout time.Duration, isEnough fun
 // testimonies asks all peers, and yields their testimonies as they arrive.
 func (a *Agreement) testimonies(ctx context.Context) iter.Seq[cluster.Testimony] {
 	question := func(ctx context.Context, id cluster.NodeID) (said cluster.Testimony) {
-		if peer := a.config.Peers.Server(id); peer != nil {
+		if peer := a.config.Peers.Peer(id); peer != nil {
 			said, _ = peer.Testify(ctx) // after an error, said.Node is zero, so the loop below drops it
 		}
 		return said

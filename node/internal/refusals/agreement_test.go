@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 
@@ -48,8 +47,8 @@ func TestSurveyNeedsOneNodeOfEachMajority(t *testing.T) {
 // that are not in the topology.
 type peersWithStrangers struct{}
 
-func (peersWithStrangers) All() []cluster.NodeID                { return []cluster.NodeID{"n2", "n3", "n4", "n5"} }
-func (peersWithStrangers) Server(cluster.NodeID) replica.Server { return nil }
+func (peersWithStrangers) All() []cluster.NodeID               { return []cluster.NodeID{"n2", "n3", "n4", "n5"} }
+func (peersWithStrangers) Peer(cluster.NodeID) cluster.Replica { return nil }
 func (peersWithStrangers) Topology() cluster.Topology {
 	return cluster.Topology{Cluster: cluster.ID{1}, Sites: []cluster.Site{
 		{Node: "n1", Phase: cluster.Joined}, {Node: "n2", Phase: cluster.Joined}, {Node: "n3", Phase: cluster.Joined},

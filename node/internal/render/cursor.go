@@ -18,7 +18,7 @@ type (
 
 // after returns the mark just after the fact at position.
 func after(position dems.Position) mark {
-	return mark{From: dems.Position{Index: position.Index, Place: position.Place + 1}}
+	return mark{From: dems.Position{Index: position.Index, Offset: position.Offset + 1}}
 }
 
 // cursor is the progress of all logs. Its file is overwritten in place, which is cheap enough to do after every write

@@ -63,7 +63,7 @@ func (p *fakeHistory) addEntry(facts int) {
 	p.state.Version++
 	for position := range facts {
 		fact := cluster.Fact{
-			ID:     dems.Position{Index: p.state.Version, Place: uint32(position)},
+			ID:     dems.Position{Index: p.state.Version, Offset: uint32(position)},
 			Result: dems.Result{Sequence: p.state.Version, Code: dems.EventFull},
 			Command: dems.Command{
 				Op: dems.AddEvent, Time: time.UnixMilli(1).UTC(), By: by, Capacity: uint32(len(p.lines) + 1), // makes each line unique

@@ -81,7 +81,7 @@ func seal(encoded []byte) []byte {
 // about it.
 func (c Cursor) LastIndex() (index uint64) {
 	for _, log := range c {
-		if log != nil && log.Next.From.Place > 0 {
+		if log != nil && log.Next.From.Offset > 0 {
 			index = max(index, log.Next.From.Index)
 		}
 	}

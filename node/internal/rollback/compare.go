@@ -24,9 +24,8 @@ const (
 
 // answer is what a peer has said about its history.
 type answer struct {
-	answered     bool
-	isOldVersion bool // it runs a version without lineages, so it counts as agreeing
-	committed    lineage.Lineage
+	answered  bool
+	committed lineage.Lineage
 }
 
 // answerOf asks node id for its lineage. A node that was restored from a different backup belongs to another cluster,
@@ -38,10 +37,7 @@ func (g *Guard) answerOf(ctx context.Context, id cluster.NodeID) answer {
 	}
 
 	report, err := peer.Lineage(ctx)
-	switch {
-	case cluster.KindOf(err) == cluster.BadRequest:
-		return answer{answered: true, isOldVersion: true}
-	case err != nil || report.Backup != g.config.Backup:
+	if err != nil || report.Backup != g.config.Backup {
 		return answer{}
 	}
 	return answer{answered: true, committed: report.Committed}
@@ -106,7 +102,7 @@ func compare(own lineage.Lineage, answers map[cluster.NodeID]answer, current lea
 		}
 
 		if id == current.leader {
-			hasCommitted := theirs.isOldVersion || theirs.committed.End().Term == current.term
+			hasCommitted := theirs.committed.End().Term == current.term
 			c.followsLeader = hasCommitted && !contradicts
 		}
 	}

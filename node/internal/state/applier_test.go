@@ -16,7 +16,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/peer/replica"
 	"dems/node/citylog"
 	"dems/node/internal/archive"
 	"dems/node/internal/bugs"
@@ -39,7 +38,6 @@ type noPeers struct{}
 func (noPeers) Peers() ([]cluster.NodeID, <-chan struct{}) { return nil, nil }
 func (noPeers) All() []cluster.NodeID                      { return nil }
 func (noPeers) Peer(cluster.NodeID) cluster.Replica        { return nil }
-func (noPeers) Server(cluster.NodeID) replica.Server       { return nil }
 func (noPeers) Topology() cluster.Topology                 { return cluster.Topology{} }
 
 func newFixture(t *testing.T) *fixture {

@@ -9,7 +9,6 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/peer/replica"
 	"dems/internal/program/crash"
 	"dems/internal/program/pace"
 	"dems/internal/wait"
@@ -156,13 +155,13 @@ func (s *State) snapshotWithIndexes() *fsm.Snapshot {
 	return s.machine.SnapshotWithIndexes()
 }
 
-// LastAudit implements replica.Auditor.
-func (a *Applier) LastAudit(context.Context) (replica.Audit, error) {
+// LastAudit implements cluster.Auditor.
+func (a *Applier) LastAudit(context.Context) (cluster.Audit, error) {
 	last := a.audited.Load()
 	if last == nil {
-		return replica.Audit{Incarnation: a.State.node.Number}, nil
+		return cluster.Audit{Incarnation: a.State.node.Number}, nil
 	}
-	return replica.Audit{
+	return cluster.Audit{
 		Incarnation: a.State.node.Number, Revision: auditRevision, Index: last.index, Age: time.Since(last.began),
 		HasFailed: last.damage != nil,
 	}, nil

@@ -12,7 +12,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/feature"
 	"dems/internal/program/pace"
 	"dems/node/internal/bugs"
 	"dems/node/internal/resources"
@@ -203,8 +202,9 @@ func (s *State) beginExport(request cluster.ExportRequest) (*export, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 
+	history := s.machine.History()
 	switch {
-	case !feature.Has(s.machine.Level(), feature.History):
+	case !history.HasBegun(): // this node is still replaying the entries before the first raise
 		return nil, ErrNoHistory
 	case s.machine.Index() >= request.Index:
 		return nil, fmt.Errorf("index %d has passed", request.Index)

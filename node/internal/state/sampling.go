@@ -7,7 +7,7 @@ import (
 	"dems/fsm"
 )
 
-// Sampling marks a read that is repeated for a check; see replica.ReadChecker. It travels in the context, so that the
+// Sampling marks a read that is repeated for a check; see cluster.ReadChecker. It travels in the context, so that the
 // read takes the same path as a front end's, and hits the same bugs. Only the choice of the state differs: the nodes
 // meet at an index, whatever the kind of read.
 type Sampling struct {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/quorum"
 )
 
@@ -205,7 +204,7 @@ func agedBy(report cluster.LeaderReport, age time.Duration) cluster.LeaderReport
 
 // ask returns the report of the node id. own is this node's complaint.
 func (j *Judge) ask(ctx context.Context, id cluster.NodeID, own cluster.Complaint) (cluster.LeaderReport, error) {
-	peer := j.config.Peers.Server(id)
+	peer := j.config.Peers.Peer(id)
 	if peer == nil {
 		return cluster.LeaderReport{}, errors.New("the node has left the cluster")
 	}
@@ -251,7 +250,7 @@ func (j *Judge) witnessedLocked(now time.Time) []cluster.Deposal {
 }
 
 // Demand makes this node complain about the leader in demand for a moment, because an operator wants another one.
-func (j *Judge) Demand(demand replica.Demand) error {
+func (j *Judge) Demand(demand cluster.Demand) error {
 	member, against := j.config.Raft.Member(), demand.Against
 	if leader, isFollower := member.Following(); !isFollower || leader != against {
 		return errNotFollowing

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/node/internal/clock"
@@ -26,14 +25,16 @@ type Config struct {
 	Raft      *lifecycle.Raft
 	Clock     *clock.Clock
 	Peers     interface {
-		Server(id cluster.NodeID) replica.Server
+		Peer(id cluster.NodeID) cluster.Replica
 		RoundTrip(id cluster.NodeID) time.Duration
 	}
 	State interface {
 		Voters() quorum.Voters
 		NextDue() (due time.Time, found bool)
 	}
-	Lies func() bool // see node.Hooks.Complains; may be nil
+	// AwaitFounders returns nil once a correct leader proposes entries of the given kind; see membership.Founders.
+	AwaitFounders func(context.Context, cluster.EntryKind) error
+	Lies          func() bool // see node.Hooks.Complains; may be nil
 }
 
 // Judge is a node's judge of its leaders. Its methods are safe for concurrent use.

@@ -30,8 +30,7 @@ func (j *Judge) conclude(ctx context.Context, t *timer) {
 		return
 	}
 
-	// A node that doesn't respond at all may be frozen or cut off. One of an older version cannot report its restart,
-	// so its problem would never clear.
+	// A node that doesn't respond at all may be frozen or cut off.
 	if _, err := j.ask(ctx, t.leader.Leader, cluster.Complaint{}); err == nil {
 		j.setOutcome(t, cluster.ProvenFaulty)
 	}

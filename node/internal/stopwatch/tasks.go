@@ -8,7 +8,6 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 )
 
@@ -53,7 +52,7 @@ func (j *Judge) Executed(entry []byte, applied fsm.Applied) {
 	}
 }
 
-// TimeWrite implements replica.LeaderJudge for the front end owner. decoded is the decoded entry. The caller must have
+// TimeWrite implements cluster.LeaderJudge for the front end owner. decoded is the decoded entry. The caller must have
 // checked that a correct leader accepts it.
 func (j *Judge) TimeWrite(ctx context.Context, owner string, entry []byte, decoded *cluster.Entry) error {
 	t, err := j.start(task{
@@ -67,15 +66,15 @@ func (j *Judge) TimeWrite(ctx context.Context, owner string, entry []byte, decod
 }
 
 // proposing returns the request to have entry executed.
-func proposing(entry []byte) func(context.Context, replica.Server) error {
-	return func(ctx context.Context, leader replica.Server) error {
+func proposing(entry []byte) func(context.Context, cluster.Replica) error {
+	return func(ctx context.Context, leader cluster.Replica) error {
 		_, err := leader.Propose(ctx, entry)
 		return err
 	}
 }
 
 // askForIndex asks leader for its commit index, for which it has to commit an entry.
-func askForIndex(ctx context.Context, leader replica.Server) error {
+func askForIndex(ctx context.Context, leader cluster.Replica) error {
 	_, err := leader.ReadIndex(ctx)
 	return err
 }
@@ -124,6 +123,9 @@ func (j *Judge) watchExpiries() {
 		}
 		due, found := j.config.State.NextDue()
 		if !found || !j.hasPassed(ctx, due) {
+			continue
+		}
+		if j.config.AwaitFounders(ctx, cluster.TimeEntry) != nil { // the leader has to wait, too
 			continue
 		}
 

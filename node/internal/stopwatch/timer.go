@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/wait"
 	"dems/node/internal/lifecycle"
 	"dems/quorum"
@@ -44,7 +43,7 @@ type task struct {
 
 	// ask asks leader once. Its success proves nothing, unless isOnlyAQuestion is set. The task is done when
 	// Judge.Executed sees its entry, or when isObsolete, which may be nil, returns true.
-	ask             func(ctx context.Context, leader replica.Server) error
+	ask             func(ctx context.Context, leader cluster.Replica) error
 	isOnlyAQuestion bool
 	isObsolete      func() bool
 }
@@ -179,7 +178,7 @@ func (j *Judge) insist(ctx context.Context, t *timer) {
 
 // attempt asks the node leader once to carry out the task of t, and returns its error.
 func (j *Judge) attempt(ctx context.Context, t *timer, leader cluster.NodeID) error {
-	peer := j.config.Peers.Server(leader)
+	peer := j.config.Peers.Peer(leader)
 	if peer == nil {
 		return cluster.ErrNoLeader
 	}

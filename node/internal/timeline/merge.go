@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/peer/replica"
 	"dems/internal/stored/logfile"
 )
 
@@ -140,7 +139,7 @@ func (f *family) addBackup(backup Backup) {
 	logs := f.those(func(h *History) bool { return len(h.Parts) > 0 })
 	owners := f.those(func(h *History) bool { return h.Has(index) || h.Has(index+1) })
 	// The time of a backup comes from another clock than that of an entry.
-	latest, earliest := backup.At.Add(replica.MaxAhead), backup.At.Add(-replica.MaxAhead)
+	latest, earliest := backup.At.Add(cluster.MaxAhead), backup.At.Add(-cluster.MaxAhead)
 
 	var isPlaced bool
 	switch isBeyondALog := slices.ContainsFunc(logs, func(h *History) bool { return h.Last() < index }); {
@@ -183,7 +182,7 @@ func (p Part) isAbout(at time.Time) bool {
 func closestBefore(histories []*History, index uint64, at time.Time) (closest []*History) {
 	var latest time.Time
 	// at may already include one such margin.
-	future := time.Now().Add(2 * replica.MaxAhead)
+	future := time.Now().Add(2 * cluster.MaxAhead)
 	for _, h := range histories {
 		ended := h.timeUpTo(index)
 		if ended.After(future) && !at.After(future) { // the clock was ahead, which is no sign of a rollback

@@ -5,8 +5,7 @@
 //
 // Without this check, the copy would also direct a front end that was started for it to the original cluster's nodes.
 //
-// The package only sends status requests, which every version of DEMS supports and which change nothing. Its goroutines
-// have exited when its methods return.
+// The package only sends status requests, which change nothing. Its goroutines have exited when its methods return.
 package twin
 
 import (

@@ -4,7 +4,6 @@ package harness
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -61,12 +60,8 @@ func (c *Cluster) bookWithKeys() (answers []conformance.Answer) {
 // SoldSeats returns the event's list of bookings, which is in the order of booking.
 func (c *Cluster) SoldSeats() string {
 	c.T.Helper()
-	body := c.getAs("TORM0001", "/v1/events/seminar/TORM100519/bookings")
-	return newerMembers.ReplaceAllString(string(body), "")
+	return string(c.getAs("TORM0001", "/v1/events/seminar/TORM100519/bookings"))
 }
-
-// newerMembers matches what an older front end or level 1 lacks in a guest list.
-var newerMembers = regexp.MustCompile(`,"(held":0|waiting":0|checkedIn":0|inside":0|revision":1|ticket":\d+|version":\d+)`)
 
 // SellSeats books seats on all nodes. It returns a check that another cluster has the same bookings, in
 // the same order and with their keys, and takes a new one.
@@ -126,21 +121,4 @@ func (c *Cluster) WaitBrowsed(id string) {
 func (c *Cluster) Try(args ...string) Outcome {
 	c.T.Helper()
 	return RunDemsctl(c.T, c.TokenKey(), append([]string{"--endpoint", c.URL, "--log-dir", c.DataDir}, args...)...)
-}
-
-// dropMembers removes some members from all objects of an answer.
-func dropMembers(body any, names []string) {
-	switch body := body.(type) {
-	case map[string]any:
-		for _, name := range names {
-			delete(body, name)
-		}
-		for _, value := range body {
-			dropMembers(value, names)
-		}
-	case []any:
-		for _, value := range body {
-			dropMembers(value, names)
-		}
-	}
 }

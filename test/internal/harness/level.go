@@ -16,8 +16,8 @@ func (c *Cluster) ExpectLevel(want int) {
 	c.T.Helper()
 	status := c.waitStatus(ReadyDeadline, fmt.Sprint("level ", want), func(s ClusterStatus) bool { return s.Level >= want })
 
-	if status.Level != want || (status.ID == "") != (want == 1) {
-		c.T.Fatalf("level %d and ID %q, want level %d", status.Level, status.ID, want)
+	if status.Level != want || status.ID == "" {
+		c.T.Fatalf("level %d and ID %q, want level %d and an ID", status.Level, status.ID, want)
 	}
 }
 

@@ -17,27 +17,10 @@ import (
 	"dems/test/internal/release"
 )
 
-// BuiltReleases are the releases whose binaries a test may build and run: the oldest and the newest. Building one takes
-// about a minute, so the others are only built with the tag oldreleases, which make test-old-releases sets.
-var BuiltReleases = []release.Release{release.All[0], release.All[len(release.All)-1]}
+// LastRelease is the newest release. Programs that follow its user docs must work with this version, and so must its servers.
+var LastRelease = release.All[len(release.All)-1]
 
-// PreviousLevelRelease is the first release with the feature level before the highest. Tests may run its binaries, too,
-// to see how it treats a level that it doesn't know. The newest release can't show that until this version adds a level.
-var PreviousLevelRelease = release.Introducing(HighestLevel - 1)
-
-// EachBuiltRelease runs a test for each of the BuiltReleases, in parallel.
-func EachBuiltRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
-	EachOf(t, BuiltReleases, test)
-}
-
-// BuiltReleasesAt returns the BuiltReleases whose highest level is between lowest and highest, inclusive.
-func BuiltReleasesAt(lowest, highest int) []release.Release {
-	return slices.DeleteFunc(slices.Clone(BuiltReleases), func(r release.Release) bool {
-		return r.Level < lowest || r.Level > highest
-	})
-}
-
-// EachRelease runs a test for each release, in parallel. The test may use the release's files, but not its binaries.
+// EachRelease runs a test for each release, in parallel.
 func EachRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
 	EachOf(t, release.All, test)
 }
@@ -96,13 +79,10 @@ func SharedSource(t *testing.T, r release.Release) string {
 	return source
 }
 
-// ReleasedPrograms returns the directory with the binaries of one of the BuiltReleases, or of PreviousLevelRelease.
+// ReleasedPrograms returns the directory with the binaries of a release. Building them takes about a minute, so tests use
+// those of LastRelease wherever they can.
 func ReleasedPrograms(t *testing.T, r release.Release) string {
 	t.Helper()
-	if !slices.Contains(BuiltReleases, r) && r != PreviousLevelRelease {
-		t.Fatalf("this test needs the binaries of %s, so move it to a file with the build tag oldreleases", r.Version)
-	}
-
 	dir := filepath.Join(Programs, r.Commit)
 	releaseSteps[slices.Index(release.All, r)].build.Do(func() {
 		MustSucceed(t, os.Mkdir(dir, 0o755))
@@ -111,7 +91,7 @@ func ReleasedPrograms(t *testing.T, r release.Release) string {
 			names = append(names, "demsmirror")
 		}
 		for _, name := range names {
-			BuildCached(t, SharedSource(t, r), filepath.Join(dir, name), "-ldflags", "-X main.version="+OldVersion, "./cmd/"+name)
+			BuildCached(t, SharedSource(t, r), filepath.Join(dir, name), "-ldflags", "-X main.version="+r.Version+ReleasedSuffix, "./cmd/"+name)
 		}
 	})
 	return dir
@@ -144,7 +124,8 @@ func IsAlreadyCheckedIn(scan Outcome) bool {
 }
 
 const (
-	OldVersion = "before"
+	// ReleasedSuffix ends the version of a release's binaries. It tells them from this source, even if that has the same number.
+	ReleasedSuffix = "+released"
 	// BuildDeadline bounds compiling one program with empty caches, while other tests compile, too.
 	BuildDeadline = 15 * time.Minute
 )

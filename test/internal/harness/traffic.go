@@ -54,7 +54,6 @@ type Traffic struct {
 	Writers    []*writer
 	Every      time.Duration // least time between the requests of a writer; 0: no pause after an answer
 	KeepWrites bool          // writers remember their writes
-	Unsent     []string      // members of answers that one of the front ends does not send
 	begun      atomic.Int64
 	Done       atomic.Int64
 	Wrong      problems // answers that differ from the model's
@@ -359,7 +358,6 @@ func (w *writer) settle() bool {
 	}
 	w.mu.Unlock()
 	w.traffic.Done.Add(1)
-	dropMembers(expected.Body, w.traffic.Unsent)
 	if problem := compare(expected, answer); problem != "" {
 		w.traffic.Wrong.add("%v by %s: %s", operation, as, problem)
 	}
@@ -401,6 +399,28 @@ func isFailure(answer conformance.Answer) bool { return answer.Status >= 500 || 
 func compare(model, answer conformance.Answer) string {
 	if body, _ := model.Body.(map[string]any); model.Status >= 400 {
 		model.Body = map[string]any{"code": body["code"]}
+	} else {
+		dropFields(model.Body, clusterWideFields)
 	}
 	return conformance.Want{Status: model.Status, Body: model.Body}.Mismatch(answer)
+}
+
+// clusterWideFields are numbered across all writers, or derived from such a number, so one writer's model cannot predict them.
+var clusterWideFields = []string{"revision", "ticket", "code"}
+
+// dropFields removes the fields with the given names from all objects in body.
+func dropFields(body any, names []string) {
+	switch body := body.(type) {
+	case map[string]any:
+		for _, name := range names {
+			delete(body, name)
+		}
+		for _, value := range body {
+			dropFields(value, names)
+		}
+	case []any:
+		for _, value := range body {
+			dropFields(value, names)
+		}
+	}
 }

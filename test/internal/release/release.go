@@ -1,4 +1,4 @@
-// Package release lists the releases whose data, servers and clients have to keep working.
+// Package release lists the releases whose stored data has to open for ever.
 //
 // test/frozen/regenerate.sh compiles it with the source of each release, so it imports only the standard library.
 package release
@@ -23,6 +23,7 @@ var All = []Release{
 	{Version: "0.9.0", Commit: "d863fd66", Level: 8},
 	{Version: "0.10.0", Commit: "18cdddf8", Level: 9},
 	{Version: "0.11.0", Commit: "a4e83483", Level: 10},
+	{Version: "0.12.0", Commit: "d5f25f79", Level: 10},
 }
 
 // HasMirror reports whether the release includes demsmirror, which came with level 8.

@@ -76,7 +76,6 @@ The exit status is 0 if at least one operation succeeded.`,
 	flags.BoolVar(&config.Places, "places", false, "sell numbered seats; implies --mix sale")
 	flags.BoolVar(&config.Keep, "keep", false, "do not remove the events afterwards")
 	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the choice of dates, events and customers; 0 picks a random one")
-	acceptLegacyBenchFlags(command, &config)
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		config.Endpoints, config.Timeout = p.Endpoints, p.Timeout
 		config.Mix = load.Mix(strings.ToLower(string(config.Mix)))

@@ -50,13 +50,13 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 		"number of clients, each sending one request at a time (default: 24, or 256 for on-sale)")
 	flags.Float64Var(&config.Rate, "rate", 0,
 		"operations per second; 0 selects 400, or fewer if --duration is long, so that the drill's history stays small enough")
-	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers,
-		"on-sale: number of customers (default: four for each seat, or 20000 at feature level 2)")
-	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,
-		"on-sale: total seats (default: 50000, or a quarter of --customers if set; at feature level 2, 1000)")
-	// These defaults depend on the feature level or the scenario, so the help texts describe them. A DefValue of "0"
+	flags.IntVar(&config.Customers, "customers", 0,
+		"on-sale: number of customers (default: four for each seat)")
+	flags.IntVar(&config.Seats, "seats", 0,
+		"on-sale: total seats (default: 50000, or a quarter of --customers if set)")
+	// These defaults depend on the scenario, so the help texts describe them. A DefValue of "0"
 	// stops pflag from appending a default too.
-	for _, name := range []string{"rounds", "clients", "customers", "seats"} {
+	for _, name := range []string{"rounds", "clients"} {
 		flags.Lookup(name).DefValue = "0"
 	}
 	flags.BoolVar(&config.Hang, "hang", false, "shared-bug: make the order hang, so all requests wait until the nodes have restarted")
@@ -78,14 +78,8 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 		if !isSale && (flags.Changed("customers") || flags.Changed("seats")) {
 			return errors.New("--customers and --seats apply only to the scenario " + drill.OnSale)
 		}
-		if config.Customers == 0 || config.Seats == 0 {
+		if flags.Changed("customers") && config.Customers == 0 || flags.Changed("seats") && config.Seats == 0 {
 			return errors.New("--customers and --seats: use 1 or more")
-		}
-		if !flags.Changed("customers") { // the default depends on the cluster's level
-			config.Customers = 0
-		}
-		if !flags.Changed("seats") {
-			config.Seats = 0
 		}
 		if config.Clients == 0 {
 			return errors.New("--clients 0: a drill needs clients")

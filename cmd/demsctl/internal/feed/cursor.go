@@ -27,8 +27,8 @@ var clusterPattern = regexp.MustCompile(`^[0-9a-f]{32}$`)
 // cursor is a file that saves a reader's position in the change feed, together with the cluster's ID, on one line. Only
 // one process can use it at a time. A nil cursor stores nothing.
 //
-// The bookmark and the progress of a change that is sent in parts follow in a comment, so that demsctl 0.2.0 can still
-// read the file. The full format is "POSITION CLUSTER # bookmark=BOOKMARK parts=ACCEPTED,SIZE,BOOKMARK".
+// The bookmark and the progress of a change that is sent in parts follow in a comment. The full format is
+// "POSITION CLUSTER # bookmark=BOOKMARK parts=ACCEPTED,SIZE,BOOKMARK".
 type cursor struct {
 	path     string
 	lock     *os.File

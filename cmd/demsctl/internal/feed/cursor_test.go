@@ -95,7 +95,7 @@ func TestCursorHasOneUserUnderAnyName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := first.save(t.Context(), someCluster, dems.Position{Index: 7, Place: 1}, ""); err != nil {
+	if err := first.save(t.Context(), someCluster, dems.Position{Index: 7, Offset: 1}, ""); err != nil {
 		t.Fatal(err)
 	}
 

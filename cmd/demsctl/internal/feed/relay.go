@@ -78,9 +78,6 @@ func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cur
 			r.failing = false
 			r.log("%s has accepted the change %s", r.sender.Receiver(), change.ID)
 		}
-		if page.Bookmark == "" { // the front end is older than 0.3.0, and would reject a bookmark
-			mark = ""
-		}
 		if err := place.save(ctx, page.Cluster, change.ID, mark); err != nil {
 			return err
 		}
@@ -103,10 +100,10 @@ func startAtRestore(ctx context.Context, p *cli.Program, first *client.ChangePag
 
 // justBefore returns the position immediately before change. There need not be a change at that position.
 func justBefore(change dems.Position) dems.Position {
-	if change.Place == 0 {
-		return dems.Position{Index: change.Index - 1, Place: math.MaxUint32}
+	if change.Offset == 0 {
+		return dems.Position{Index: change.Index - 1, Offset: math.MaxUint32}
 	}
-	return dems.Position{Index: change.Index, Place: change.Place - 1}
+	return dems.Position{Index: change.Index, Offset: change.Offset - 1}
 }
 
 // webhookID returns the ID by which receivers recognize a change that is sent again. It includes the cluster's ID,

@@ -37,6 +37,7 @@ type backupJob struct {
 	// is missing.
 	requests     []time.Time
 	isNewCluster bool // the next attempt is the first for its cluster, and is exempt from backupPause
+	isUnbacked   bool // this process has found a new cluster, and has not taken a backup of it yet
 }
 
 func openBackupJob(config Config) *backupJob {
@@ -60,7 +61,11 @@ func (j *backupJob) request(since time.Time, isNewCluster bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.requests = append(j.requests, since)
-	j.isNewCluster = j.isNewCluster || isNewCluster
+	if isNewCluster {
+		j.isNewCluster, j.isUnbacked = true, true
+		// If a restart interrupts the cluster's first backup, the next process must not wait for the previous cluster's pause.
+		_ = os.Remove(j.path(triedMark))
+	}
 	j.mark(neededMark, time.Now())
 	j.wake.Set()
 }
@@ -69,6 +74,16 @@ func (j *backupJob) request(since time.Time, isNewCluster bool) {
 func (j *backupJob) mark(name string, at time.Time) {
 	if durable.Write(j.path(name), 0o600) == nil {
 		_ = os.Chtimes(j.path(name), time.Time{}, at) // a network file system has a clock of its own
+	}
+}
+
+// markTried makes the pause outlast a restart, except before a cluster's first backup: a shutdown makes attempts fail, and
+// nothing can be recovered until one succeeds. The next process does mark its attempt, so a crash loop starts only one.
+func (j *backupJob) markTried(at time.Time) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if !j.isUnbacked {
+		j.mark(triedMark, at)
 	}
 }
 
@@ -102,7 +117,7 @@ func (j *backupJob) run(ctx context.Context) {
 			j.wake.Wait(ctx, min(left, filePeriod))
 		default:
 			tried = time.Now()
-			j.mark(triedMark, tried)
+			j.markTried(tried)
 			j.attempt(ctx, requests)
 		}
 	}
@@ -139,6 +154,7 @@ func (j *backupJob) settle(count int) {
 	defer j.mu.Unlock()
 	j.requests = j.requests[count:]
 	if len(j.requests) == 0 {
+		j.isUnbacked = false
 		_ = os.Remove(j.path(neededMark)) // at worst, the next process takes a needless backup
 	}
 }

@@ -88,12 +88,11 @@ type follower struct {
 	// follower has caught up for the first time.
 	readAt, savedAt time.Time
 
-	isAwaitingUpgrade                   bool
 	cannotRead, cannotSave, cannotStamp condition.Condition
 }
 
-// Follow saves the log until ctx is done, and then returns nil. It waits out outages, older nodes, a full disk and
-// failing commands. It returns an error only for a problem that needs a person, such as a rejected token.
+// Follow saves the log until ctx is done, and then returns nil. It waits out outages, a full disk and failing
+// commands. It returns an error only for a problem that needs a person, such as a rejected token.
 func Follow(ctx context.Context, config Config) error {
 	lock, err := lockDirectory(config.Dir)
 	if err != nil {
@@ -156,14 +155,8 @@ func (f *follower) tolerates(err error) bool {
 	logger := f.config.Logger
 	switch {
 	case err == nil:
-		f.isAwaitingUpgrade = false
 		f.cannotRead.Clear(logger, "the log can be read again")
-	case dems.CodeOf(err) == dems.UpgradeRequired:
-		if !f.isAwaitingUpgrade {
-			logger.Info("waiting until the cluster is upgraded", "reason", err)
-		}
-		f.isAwaitingUpgrade = true
-	case cli.Passes(err):
+	case cli.Passes(err), dems.CodeOf(err) == dems.UpgradeRequired: // data of level 1 has no log to save until the raise
 		f.cannotRead.Report(logger, slog.LevelWarn, "the log cannot be read; retrying", "error", err)
 	default:
 		return false

@@ -247,7 +247,7 @@ func TestEveryDelayRaisesTheAlarmAndIsCaughtUp(t *testing.T) {
 		"the copy hangs":          {func(w *world) { w.copyErr = errHang }, "1-3 4-5"},
 		"the disk is short":       {func(w *world) { w.roomErr = errFault }, "1-3"},
 		"the front end is silent": {func(w *world) { w.readErr = errHang }, "1-3"},
-		"the nodes are older":     {func(w *world) { w.readErr = &client.Error{Code: dems.UpgradeRequired} }, "1-3"},
+		"the raise is awaited":    {func(w *world) { w.readErr = &client.Error{Code: dems.UpgradeRequired} }, "1-3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
@@ -268,7 +268,7 @@ func TestEveryDelayRaisesTheAlarmAndIsCaughtUp(t *testing.T) {
 
 				log := w.log.String()
 				isQuiet := strings.Count(log, "level=INFO") == strings.Count(log, "\n")
-				if len(w.copied) != 2 || isQuiet != (name == "the nodes are older") || strings.Count(log, "\n") > 15 {
+				if len(w.copied) != 2 || isQuiet || strings.Count(log, "\n") > 15 {
 					w.t.Errorf("%d of 2 files are copied; the log:\n%s", len(w.copied), log)
 				}
 			})
@@ -332,6 +332,43 @@ func TestGapsGetABackupEvery15Minutes(t *testing.T) {
 		time.Sleep(backupPause)
 		w.expectBackups(4)
 		w.expectAlarm(false)
+	})
+}
+
+func TestRestartDoesNotDelayTheFirstBackupOfACluster(t *testing.T) {
+	inWorld(t, func(w *world) {
+		// The backup for this gap starts the pause.
+		w.with(func() {
+			w.sellLocked(10, nil)
+			w.compacted = uint64(len(w.entries) - 2)
+		})
+		time.Sleep(2 * filePeriod)
+		w.expectBackups(2)
+
+		w.with(func() { w.id, w.backupErr = cluster.ID{2}, errHang })
+		time.Sleep(2 * filePeriod)
+		w.expectBackups(3)
+
+		w.with(func() { w.backupErr = nil })
+		w.restart()
+		time.Sleep(2 * filePeriod)
+		w.expectBackups(4)
+		w.expectAlarm(false)
+	})
+}
+
+// A shutdown can cancel the backup command before it stops the follower, which then sees failures.
+func TestFailuresOfAFirstBackupDelayOnlyASecondRestart(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.with(func() { w.id, w.backupErr = cluster.ID{2}, errFault })
+		time.Sleep(2 * filePeriod)
+		w.expectBackups(3) // the previous cluster's, and two attempts
+
+		for range 2 {
+			w.restart()
+			time.Sleep(2 * filePeriod)
+			w.expectBackups(4)
+		}
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 var errNoCopies = errors.New("contains no backups to prune: this command recognises only the file names that " +
-	"snapshot rotate uses from feature level 2")
+	"snapshot rotate uses, which contain the cluster ID")
 
 // ThinCopies prunes the copies of backups in dir by the retention rule (see rule.go), without contacting a cluster. It
 // considers only the backups of the same cluster as the newest one, and returns how many it has kept and removed.

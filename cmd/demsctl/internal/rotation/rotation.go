@@ -309,8 +309,8 @@ func (r *Rotation) freeName(at time.Time) string {
 	}
 }
 
-// doubtOf returns why the backup in view is doubtful, or "" if it is sound. It needs status because nodes of version
-// 0.6.0 send a backup even if their state is broken. Later versions reject the request.
+// doubtOf returns why the backup in view is doubtful, or "" if it is sound. The node has checked the backup's
+// invariants, but they don't cover every kind of damage, so no backup is sound while status shows a broken state.
 func doubtOf(view *client.BackupView, status *client.ClusterView) string {
 	switch {
 	case view.Newer:

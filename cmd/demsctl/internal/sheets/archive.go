@@ -14,7 +14,6 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
-	"dems/internal/ending"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"
 	"dems/internal/stored/durable"
@@ -79,8 +78,7 @@ type archiveJob struct {
 	program *cli.Program
 	api     *client.Client
 	meter   *meter
-	ends    ending.Rule // the rule for when an event ends, at the cluster's feature level
-	doubt   string      // the message about an event whose archiving has an unknown outcome, or ""
+	doubt   string // the message about an event whose archiving has an unknown outcome, or ""
 }
 
 // interrupted returns the error for a run that the user interrupted. Unless the output is JSON, it prints the message
@@ -114,7 +112,7 @@ type pastEvent struct {
 func pastEventOf(answer *client.Result) pastEvent {
 	e := &answer.Event
 	return pastEvent{
-		key: e.Key(), Type: e.Key().TypeString(), ID: e.ID, Date: dems.PlaceOf(e.ID, &e.Details).Date, Title: e.Title,
+		key: e.Key(), Type: e.Key().TypeString(), ID: e.ID, Date: dems.StartOf(e.ID, &e.Details).Date, Title: e.Title,
 		Tickets: e.Booked, Used: e.CheckedIn,
 	}
 }
@@ -141,12 +139,6 @@ func (j *archiveJob) run(ctx context.Context) (err error) {
 		}
 	}
 
-	registry, err := j.api.Registry(ctx)
-	if err != nil {
-		return err
-	}
-	j.ends = ending.RuleAt(cli.LevelOf(registry))
-
 	events, err := j.survey(ctx)
 	if err != nil {
 		return err
@@ -171,7 +163,7 @@ func (j *archiveJob) run(ctx context.Context) (err error) {
 
 // isWanted reports whether event's last day is earlier than --before.
 func (j *archiveJob) isWanted(event *dems.EventBody) bool {
-	return j.ends.LastDay(event.ID, &event.Details).Compare(j.before) < 0
+	return dems.LastDayOf(event.ID, &event.Details).Compare(j.before) < 0
 }
 
 // survey returns the events to archive. The cluster says which are over, since this machine's clock may be wrong.

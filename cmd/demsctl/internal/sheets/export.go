@@ -15,7 +15,6 @@ import (
 	"dems/cmd/internal/cli"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"
-	"dems/internal/wait"
 )
 
 // exportFlags are the flags of export.
@@ -139,7 +138,9 @@ func exportTable(p *cli.Program, ctx context.Context, kind dems.ExportKind, argu
 	// limit, so an error here doesn't fail the export.
 	var settings dems.Settings
 	if kind == dems.ExportBooking {
-		settings, _ = readSettings(ctx, api)
+		if view, err := api.Settings(ctx); err == nil {
+			settings = view.Settings
+		}
 	}
 
 	audit := importer.NewAudit(settings)
@@ -176,9 +177,8 @@ func exportTable(p *cli.Program, ctx context.Context, kind dems.ExportKind, argu
 // readExported calls each for the lines that an export of kind needs. If only is not zero, it is limited to that event.
 func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind, only dems.EventKey,
 	each func(client.ExportedLine) error) error {
-	bookings := kind == dems.ExportBooking
 	if only.Valid() && api.User() != (dems.UserID{}) && !api.User().IsShop() { // shops cannot read guest lists
-		return readEventLines(ctx, api, only, bookings, each)
+		return readEventLines(ctx, api, only, kind == dems.ExportBooking, each)
 	}
 
 	found := false
@@ -191,27 +191,11 @@ func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind,
 		return each(line)
 	}
 
-	err := readStateLines(ctx, api, func(dems.EventKey) bool { return bookings }, filtered)
-	switch {
-	case !lacksExport(err):
-	case bookings:
-		return &client.Error{Code: dems.UpgradeRequired, Detail: "At feature level 1, only managers can export " +
-			"bookings, and only for their own city: pass --user, or raise the level with demsctl cluster upgrade " +
-			"--yes."}
-	default:
-		err = browseAll(ctx, api, filtered)
-	}
-
+	err := readStateLines(ctx, api, filtered)
 	if err == nil && only.Valid() && !found {
 		return &client.Error{Code: dems.EventNotFound, Detail: dems.EventNotFound.Advice()}
 	}
 	return err
-}
-
-// browseAll calls each for every event. It is the fallback for auditors and operators at feature level 1.
-func browseAll(ctx context.Context, api *client.Client, each func(client.ExportedLine) error) error {
-	wait.For(ctx, importer.MaxPageAge) // Browse can lag, so wait until it includes all earlier writes
-	return browsePages(ctx, api, dems.Browse{}, 0, each)
 }
 
 // exportOutput counts the bytes written to target. It delays the byte order mark until the first write, so that a

@@ -16,7 +16,6 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
-	"dems/internal/feature"
 	"dems/internal/field"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"
@@ -291,15 +290,15 @@ func (j *importJob) prepare(ctx context.Context, options importer.Options) (err 
 	options.DryRun = j.dryRun
 	options.KeepCauses = j.rejects != ""
 	options.Today = time.Now()
-	if err := j.cluster.describe(ctx, &options.Options, j.dryRun); err != nil {
+	if err := j.cluster.describe(ctx, &options.Options); err != nil {
 		return err
 	}
-	if options.User.IsManager() && feature.Has(options.Level, feature.Contacts) {
+	if options.User.IsManager() {
 		status, err := j.cluster.api.MailStatus(ctx)
-		if err != nil && !errors.Is(err, dems.UpgradeRequired) { // guessing could email a ticket to the wrong person
+		if err != nil { // guessing could email a ticket to the wrong person
 			return err
 		}
-		options.SendsMail = err == nil && status.IsOn()
+		options.SendsMail = status.IsOn()
 	}
 
 	j.meter.show("comparing %d rows with the cluster", j.file.Rows)

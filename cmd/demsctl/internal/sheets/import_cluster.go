@@ -10,7 +10,6 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
-	"dems/internal/feature"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"
 )
@@ -18,112 +17,28 @@ import (
 // importCluster implements importer.Cluster with the requests that the user is allowed to make.
 type importCluster struct{ api *client.Client }
 
-// describe fills in the user, the cluster's catalogue and its feature level in options. It finds the level by trying
-// requests that fail with UpgradeRequired at lower ones. Unless exact is set, it reports level 1 as level 2.
-func (c importCluster) describe(ctx context.Context, options *sheet.Options, exact bool) error {
-	registry, err := c.api.Registry(ctx)
+// describe fills in the user and the cluster's catalogue in options.
+func (c importCluster) describe(ctx context.Context, options *sheet.Options) error {
+	catalogue, err := c.api.Catalogue(ctx)
 	if err != nil {
 		return err
 	}
-	options.User, options.CityNamed = c.api.User(), sheet.CityFinder(registry.Cities)
-	options.Catalogue = dems.Catalogue{Cities: registry.Cities, Zones: registry.Zones}
 
-	types, err := c.api.Types(ctx)
-	if err == nil {
-		options.Catalogue.Types = types.Types
-		err = c.tryOwnID(ctx)
-	}
-
-	if err == nil {
-		options.Catalogue.Settings, err = readSettings(ctx, c.api)
-	}
-	if err == nil {
-		options.Level, err = c.levelWithCatalogue(ctx, registry)
-	}
-	if dems.CodeOf(err) != dems.UpgradeRequired {
-		return err
-	}
-
-	options.Level = feature.BoxOffice.Level()
-	if !exact {
-		return nil
-	}
-
-	// A search needs level 2.
-	_, err = c.api.Browse(ctx, dems.Browse{City: options.User.City, Query: "e", Limit: 1})
-	if dems.CodeOf(err) == dems.UpgradeRequired { // after any other error, keep assuming level 2
-		options.Level = 1
-	}
+	options.User = c.api.User()
+	options.Catalogue = *catalogue
+	options.CityNamed = sheet.CityFinder(catalogue.Cities)
 	return nil
-}
-
-// levelWithCatalogue returns the feature level of a cluster that is known to have at least level 3. The registry can
-// lag behind an upgrade, so if it shows less than level 4, a request for an arbitrary seating plan decides.
-func (c importCluster) levelWithCatalogue(ctx context.Context, registry *client.RegistryView) (uint8, error) {
-	if shown := cli.LevelOf(registry); feature.Has(shown, feature.Seating) {
-		return shown, nil
-	}
-
-	_, err := c.Plan(ctx, dems.PlanID(c.api.User().City.String()+":any"))
-	if dems.CodeOf(err) == dems.UpgradeRequired {
-		return feature.Catalogue.Level(), nil
-	}
-	return feature.Seating.Level(), err
-}
-
-// readSettings returns the settings of a cluster of any level.
-func readSettings(ctx context.Context, api *client.Client) (dems.Settings, error) {
-	view, err := api.Settings(ctx)
-	switch {
-	case dems.CodeOf(err) == dems.UpgradeRequired:
-		return dems.DefaultSettings(), nil
-	case err != nil:
-		return dems.Settings{}, err
-	}
-	return view.Settings, nil
-}
-
-// tryOwnID fails with UpgradeRequired below feature level 3, by looking up an arbitrary custom ID. The importing user
-// cannot read the level from the cluster status.
-func (c importCluster) tryOwnID(ctx context.Context) error {
-	user := c.api.User()
-	id := dems.EventID{City: user.City, Name: "any"}
-
-	_, err := c.api.Browse(ctx, dems.Browse{ID: id, Limit: 1})
-	if dems.CodeOf(err) != dems.UpgradeRequired {
-		return err
-	}
-
-	// Browse can lag by a second, so it may have missed an upgrade. Confirm with an operation, which is always current.
-	customer := user
-	if !user.IsCustomer() {
-		customer = dems.UserID{City: user.City, Role: dems.Customer}
-	}
-	event := dems.EventKey{Type: dems.Seminar, ID: id}
-	_, again := c.api.Do(ctx, dems.Command{Op: dems.GetBooking, Customer: customer, Event: event})
-
-	switch code := dems.CodeOf(again); {
-	case again == nil || code == dems.NotBooked || code == dems.EventNotFound:
-		return nil
-	case cli.ExitStatus(again) > cli.ExitUsage:
-		return again
-	}
-	return err
 }
 
 // Read implements importer.Cluster.
 func (c importCluster) Read(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
-	wanted := func(event dems.EventKey) bool { return query.Events[event] }
 	if query.AllEvents {
-		return readState(ctx, c.api, wanted, each)
+		return readState(ctx, c.api, each)
 	}
 
 	for city, days := range query.Days {
 		since, err := c.lastChangeIn(ctx, city)
-		switch {
-		case lacksExport(err): // feature level 1 has neither exports nor the change feed
-			err = readLists(ctx, c.api, wanted, knownOnly(each))
-		case err == nil:
+		if err == nil {
 			err = browsePages(ctx, c.api, dems.Browse{City: city, From: days.From, Until: days.Until}, since, knownOnly(each))
 		}
 		if err != nil {

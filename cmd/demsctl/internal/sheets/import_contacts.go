@@ -63,13 +63,13 @@ func describeContact(c importer.ContactChange) string {
 
 	switch {
 	case c.Conflict == importer.SimilarGuest:
-		return fmt.Sprintf("%s: %s may already be booked as %s", c.Place, after, before)
+		return fmt.Sprintf("%s: %s may already be booked as %s", c.Location, after, before)
 	case c.Outcome == dems.Updated:
-		return fmt.Sprintf("%s: %s change the contact of %s: %s -> %s", c.Place, would, c.Customer, before, after)
+		return fmt.Sprintf("%s: %s change the contact of %s: %s -> %s", c.Location, would, c.Customer, before, after)
 	case c.Conflict == importer.OtherBookings:
-		return fmt.Sprintf("%s: %s store a contact for %s, who has other bookings: %s", c.Place, would, c.Customer, after)
+		return fmt.Sprintf("%s: %s store a contact for %s, who has other bookings: %s", c.Location, would, c.Customer, after)
 	}
-	return fmt.Sprintf("%s: %s store a contact for %s: %s", c.Place, would, c.Customer, after)
+	return fmt.Sprintf("%s: %s store a contact for %s: %s", c.Location, would, c.Customer, after)
 }
 
 // contacts returns the report on contacts, or nil. Only that of a dry run has names.

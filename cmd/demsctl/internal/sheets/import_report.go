@@ -40,7 +40,7 @@ type importReport struct {
 
 // reportedRow is a row in JSON.
 type reportedRow struct {
-	sheet.Place
+	sheet.Location
 	Op       dems.Op      `json:"op"`
 	Customer dems.UserID  `json:"customerID,omitzero"`
 	ID       dems.EventID `json:"eventID,omitzero"`
@@ -74,7 +74,9 @@ func newImportReport(p *cli.Program, j *importJob) *importReport {
 
 func newReportedRow(step *importer.Step) reportedRow {
 	c := &step.Command
-	return reportedRow{Place: step.Place, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.TypeString(), rowParty: rowParty{c.Party}}
+	return reportedRow{
+		Location: step.Location, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.TypeString(), rowParty: rowParty{c.Party},
+	}
 }
 
 // Refused implements importer.Listener. It prints a row with the cause.
@@ -91,12 +93,12 @@ func (r *importReport) Refused(step importer.Step, code, detail string) error {
 // Planned implements importer.Listener. It prints what a row would do to an event as it is now.
 func (r *importReport) Planned(step importer.Step) error {
 	c := &step.Command
-	place := dems.PlaceOf(c.Event.ID, new(step.After()))
+	start := dems.StartOf(c.Event.ID, new(step.After()))
 	row := newReportedRow(&step)
-	row.Outcome, row.Date = step.Expected, place.Date
+	row.Outcome, row.Date = step.Expected, start.Date
 	row.Capacity, row.Details = c.Capacity, c.Patch.Apply(dems.Details{})
 
-	text := "would " + cmp.Or(plannedVerbs[step.Expected], "send "+c.Op.String()) + " " + subject(c) + r.day.describe(place)
+	text := "would " + cmp.Or(plannedVerbs[step.Expected], "send "+c.Op.String()) + " " + subject(c) + r.day.describe(start)
 	if changes := r.describeChanges(&step); changes != "" {
 		text += ": " + changes
 	}
@@ -154,7 +156,7 @@ func (r *importReport) print(row reportedRow, text string) error {
 			text = `{"rows":[` + string(encoded)
 		}
 	} else {
-		text = cli.Printable(row.Place.String() + ": " + text + "\n")
+		text = cli.Printable(row.Location.String() + ": " + text + "\n")
 	}
 	r.rows++
 
@@ -275,18 +277,18 @@ var plannedVerbs = map[dems.Outcome]string{dems.Created: "create", dems.Updated:
 
 // dayCache caches the most recently formatted date, because all the rows of a guest list have the same one.
 type dayCache struct {
-	place dems.Place
+	start dems.EventStart
 	text  string
 }
 
 // describe returns a day and its slot in brackets, or "" without a date.
-func (d *dayCache) describe(place dems.Place) string {
-	if !place.Date.Valid() {
+func (d *dayCache) describe(start dems.EventStart) string {
+	if !start.Date.Valid() {
 		return ""
 	}
-	if place != d.place {
-		d.place = place
-		d.text = fmt.Sprintf(" (%s, %s)", when.Midnight(place.Date).Format("Monday, 2 January 2006"), place.Slot)
+	if start != d.start {
+		d.start = start
+		d.text = fmt.Sprintf(" (%s, %s)", when.Midnight(start.Date).Format("Monday, 2 January 2006"), start.Slot)
 	}
 	return d.text
 }

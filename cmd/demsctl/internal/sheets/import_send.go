@@ -70,7 +70,7 @@ func (j *importJob) send(ctx context.Context) error {
 }
 
 // interrupted extends a temporary error with the row at which the import stopped, and with advice on how to continue.
-func (j *importJob) interrupted(at sheet.Place, err error) error {
+func (j *importJob) interrupted(at sheet.Location, err error) error {
 	failed, ok := errors.AsType[*client.Error](err)
 	if !ok || cli.ExitStatus(err) <= cli.ExitUsage {
 		return err
@@ -81,7 +81,7 @@ func (j *importJob) interrupted(at sheet.Place, err error) error {
 		advice = "The lines before it were processed. Only lines that have their own idempotency keys can safely " +
 			"be sent again."
 	}
-	if at != (sheet.Place{}) {
+	if at != (sheet.Location{}) {
 		advice = fmt.Sprintf("The import stopped at %s. %s", at, advice)
 	}
 

@@ -13,7 +13,7 @@ func TestUnansweredImportAsksForNoKey(t *testing.T) {
 	job := &importJob{file: &sheet.File{Format: sheet.CSV}}
 	cause := &client.Error{Code: dems.Indeterminate, Detail: dems.Indeterminate.Advice(), Key: "k"}
 
-	got := job.interrupted(sheet.Place{Row: 7}, cause).Error()
+	got := job.interrupted(sheet.Location{Row: 7}, cause).Error()
 	const want = "may have been imported. The import stopped at row 7. Run the same command again to import the rest."
 	if !strings.Contains(got, want) {
 		t.Errorf("%q is not in %q", want, got)

@@ -139,12 +139,7 @@ func (j *planJob) read(ctx context.Context, p *cli.Program) (reading *planfile.R
 }
 
 func (j *planJob) put(ctx context.Context, p *cli.Program, reading *planfile.Reading) error {
-	command := dems.Command{Op: dems.PutPlan, Plan: &reading.Plan, Key: *j.key}
-	result, err := send(ctx, p, command)
-	if reading.Plan.Drawing != nil && lacksDrawings(err) { // this rejection doesn't use up the idempotency key
-		p.Note(reading.DropDrawing())
-		result, err = send(ctx, p, command)
-	}
+	result, err := send(ctx, p, dems.Command{Op: dems.PutPlan, Plan: &reading.Plan, Key: *j.key})
 	if err != nil {
 		return err
 	}
@@ -156,14 +151,6 @@ func (j *planJob) put(ctx context.Context, p *cli.Program, reading *planfile.Rea
 	return p.EmitText(result.Body, func(page io.Writer) {
 		fmt.Fprintf(page, "%s: plan %s, %s\n", verb, j.id, planfile.Summary(reading.Layout))
 	})
-}
-
-// lacksDrawings reports whether an upload was rejected because of the cluster's feature level, or by a front end that
-// doesn't know drawings.
-func lacksDrawings(err error) bool {
-	code := dems.CodeOf(err)
-	isUnknownField := code == dems.MalformedRequest && strings.Contains(err.Error(), `"drawing"`)
-	return code == dems.UpgradeRequired || isUnknownField
 }
 
 // explain returns the error for a file that cannot be converted to a seating plan. It lists the problems, and suggests

@@ -2,7 +2,6 @@ package sheets
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -14,10 +13,9 @@ import (
 )
 
 // readState calls each for the lines of an export, in which every event comes before its bookings. Managers get only
-// their own city, even if authentication is off. An event's bookings may be omitted if wanted returns false for it.
-func readState(ctx context.Context, api *client.Client, wanted func(dems.EventKey) bool,
-	each func(dems.ExportLine) error) error {
-	return readStateLines(ctx, api, wanted, knownOnly(each))
+// their own city, even if authentication is off.
+func readState(ctx context.Context, api *client.Client, each func(dems.ExportLine) error) error {
+	return readStateLines(ctx, api, knownOnly(each))
 }
 
 // knownOnly wraps each to receive only lines about seating plans, events and customers whose IDs this version can
@@ -33,8 +31,7 @@ func knownOnly(each func(dems.ExportLine) error) func(client.ExportedLine) error
 }
 
 // readStateLines is like readState, but includes the data from a newer cluster that this version doesn't know.
-func readStateLines(ctx context.Context, api *client.Client, wanted func(dems.EventKey) bool,
-	each func(client.ExportedLine) error) error {
+func readStateLines(ctx context.Context, api *client.Client, each func(client.ExportedLine) error) error {
 	user := api.User()
 	filtered := func(line client.ExportedLine) error {
 		id := line.Unknown.Text("/eventID", line.Event.Key.ID) // even an unknown form of ID begins with the city
@@ -48,48 +45,7 @@ func readStateLines(ctx context.Context, api *client.Client, wanted func(dems.Ev
 	}
 
 	_, err := api.ExportLines(ctx, filtered)
-	if lacksExport(err) && user.IsManager() {
-		return readLists(ctx, api, wanted, each)
-	}
 	return err
-}
-
-// lacksExport reports whether an error comes from a cluster at level 1, or from one of its older front ends.
-func lacksExport(err error) bool {
-	return dems.CodeOf(err) == dems.UpgradeRequired || dems.CodeOf(err) == dems.NotFound
-}
-
-// readLists emulates readStateLines for a manager at feature level 1, which has no export. It uses many requests, so
-// the result is not from a single point in time.
-func readLists(ctx context.Context, api *client.Client, wanted func(dems.EventKey) bool,
-	each func(client.ExportedLine) error) error {
-	var events []dems.EventBody
-	for _, eventType := range dems.EventTypes {
-		list, err := api.ListEventAvailability(ctx, eventType)
-		if err != nil {
-			return err
-		}
-
-		foreign := func(event dems.EventBody) bool { return event.ID.City != api.User().City }
-		events = append(events, slices.DeleteFunc(list.Events, foreign)...)
-	}
-	slices.SortFunc(events, func(a, b dems.EventBody) int { return a.Key().Compare(b.Key()) })
-
-	for _, event := range events {
-		var err error
-		bookings := event.Booked > 0 && wanted(event.Key())
-		// A revision means that the cluster has been upgraded, so the event may have a description, which lists omit.
-		if bookings || event.Revision != 0 {
-			err = readEventLines(ctx, api, event.Key(), bookings, each)
-		} else {
-			err = each(client.ExportedLine{ExportLine: eventLine(event)})
-		}
-
-		if err != nil && dems.CodeOf(err) != dems.EventNotFound { // it may have been removed meanwhile
-			return err
-		}
-	}
-	return nil
 }
 
 // readOneEvent calls each for event, and then for its bookings if bookings is true. It requires the manager role.

@@ -173,8 +173,11 @@ func (h *Host) restartOutdated(ctx context.Context, c *config, registry *client.
 	}
 
 	fmt.Fprintln(h.Out, "- restart the node and the front end, which still run an older version")
-	if err := h.systemctl(context.WithoutCancel(ctx), "try-restart", nodeUnit, frontEndUnit); err != nil {
-		return err
+	// The front end goes first. It finishes its requests before it exits, and the new node may reject its old version.
+	for _, unit := range []string{frontEndUnit, nodeUnit} {
+		if err := h.systemctl(context.WithoutCancel(ctx), "try-restart", unit); err != nil {
+			return err
+		}
 	}
 	_, err := h.registry(ctx, c)
 	return err

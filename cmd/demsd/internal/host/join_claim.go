@@ -164,13 +164,7 @@ func (j *join) findProcesses(ctx context.Context, site cluster.Site) (own, reach
 			if !hasPort {
 				return transport.Process{}, nil
 			}
-			process, err := j.nodes.identify(ctx, localAddress(listen))
-			if cluster.KindOf(err) == cluster.BadRequest {
-				// The local node runs an older version that cannot identify itself, so it is not a process that the
-				// leader can have identified.
-				return transport.Process{}, nil
-			}
-			return process, err
+			return j.nodes.identify(ctx, localAddress(listen))
 		}
 
 		if own, err = identifyOwn(); err != nil {
@@ -204,9 +198,6 @@ func (j *join) identifyThrough(ctx context.Context, leader, address string) (pro
 			process, err = member.IdentifyAt(ctx, address)
 			return err
 		})
-	}
-	if cluster.KindOf(err) == cluster.BadRequest {
-		return process, fmt.Errorf("a member still runs an older version (%w): first finish upgrading all servers", err)
 	}
 	return process, err
 }

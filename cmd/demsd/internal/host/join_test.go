@@ -15,7 +15,7 @@ import (
 
 // member is a fake node that implements only Status.
 type member struct {
-	cluster.Replica
+	transport.Handler
 	version string
 	ahead   time.Duration
 }

@@ -13,7 +13,7 @@ import (
 // electingNode is a fake node that reports n1 as the leader from the time elected, and no leader before that. n2 fails to
 // respond for the last five seconds of the election.
 type electingNode struct {
-	cluster.Replica
+	transport.Handler
 	id       cluster.NodeID
 	topology cluster.Topology
 	elected  time.Time

@@ -83,8 +83,7 @@ func differences(catalogue *dems.Catalogue, city dems.NamedCity, zone string, is
 }
 
 // apply turns off the monthly limit on a customer's events outside their home city, unless an operator has changed it
-// from the default. It then sets the zones, and turns on every on/off setting that the cluster's feature level has; see
-// dems.Settings.
+// from the default. It then sets the zones, and turns on every on/off setting; see dems.Settings.
 func apply(ctx context.Context, api *client.Client, cities Cities) error {
 	settings, err := api.Settings(ctx)
 	if err != nil {
@@ -96,12 +95,10 @@ func apply(ctx context.Context, api *client.Client, cities Cities) error {
 			return err
 		}
 	}
-	if settings.CloseWhenOver != nil { // the cluster's feature level has this setting
-		if _, err := api.PutCloseWhenOver(ctx, true); err != nil {
-			return err
-		}
+	if _, err := api.PutCloseWhenOver(ctx, true); err != nil {
+		return err
 	}
-	if err := AllowOfflineDoors(ctx, api); err != nil {
+	if _, err := api.PutOfflineDoors(ctx, true); err != nil {
 		return err
 	}
 
@@ -112,17 +109,6 @@ func apply(ctx context.Context, api *client.Client, cities Cities) error {
 			return err
 		}
 	}
-	if settings.CloseAtEnd != nil {
-		_, err = api.PutCloseAtEnd(ctx, true)
-	}
-	return err
-}
-
-// AllowOfflineDoors turns on the setting offlineDoors, if the cluster's feature level has it.
-func AllowOfflineDoors(ctx context.Context, api *client.Client) error {
-	settings, err := api.Settings(ctx)
-	if err == nil && settings.OfflineDoors != nil {
-		_, err = api.PutOfflineDoors(ctx, true)
-	}
+	_, err = api.PutCloseAtEnd(ctx, true)
 	return err
 }

@@ -5,7 +5,7 @@
 // transactions. A crash therefore loses nothing, and several mirrors can write to one database.
 //
 //	mirror.go   the loop: read a page, commit it, and decide what a failure means
-//	source.go   the cluster, and the checks of the token and the feature level
+//	source.go   the cluster, and the check of the token
 //	schema.go   the tables
 //	rules.go    what each change does to the rows
 //	batch.go    loading and saving the rows that some changes need

@@ -100,7 +100,7 @@ func (l *exportLoader) add(line client.ExportedLine) error {
 			instantOf(line.Expires))
 
 	case line.Kind == dems.ExportBooking && line.Tickets == nil:
-		return stopf("the export has a booking without ticket numbers. The cluster must be at feature level 4 or higher")
+		return stopf("the export has a booking without ticket numbers")
 
 	case line.Kind == dems.ExportBooking:
 		for _, t := range *line.Tickets {

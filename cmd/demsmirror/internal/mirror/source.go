@@ -57,7 +57,7 @@ func (s *source) close() {
 	}
 }
 
-// checkAccess returns an error unless api can read all changes, and they have ticket numbers that stay.
+// checkAccess returns an error unless api can read all changes.
 func checkAccess(ctx context.Context, api *client.Client) error {
 	identity, err := api.Identity(ctx)
 	switch {
@@ -69,14 +69,7 @@ func checkAccess(ctx context.Context, api *client.Client) error {
 	case identity.Role != access.Shop.String() && identity.Role != access.Auditor.String() && identity.Role != access.Operator.String():
 		return stopf("the token has the role %s, which cannot see all sales. Use a shop's or an auditor's token", identity.Role)
 	}
-
-	// A shop cannot ask for the feature level. Seating plans came with level 4, so listing them tells as much.
-	_, err = api.Plans(ctx)
-	if dems.CodeOf(err) == dems.UpgradeRequired {
-		return stopf("%s: the cluster must be at feature level 4 or higher. Upgrade every server, then run demsctl cluster upgrade --yes",
-			dems.UpgradeRequired)
-	}
-	return err
+	return nil
 }
 
 // zones has the time zone of each city that has one.

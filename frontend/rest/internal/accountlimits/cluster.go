@@ -17,7 +17,7 @@ import (
 
 // Nodes executes commands. frontend.Core documents the methods.
 type Nodes interface {
-	frontend.Streamer
+	DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error)
 	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
 	Do(ctx context.Context, command dems.Command) (frontend.Reply, error)
 	Read(ctx context.Context, command dems.Command) (frontend.Reply, error)
@@ -85,7 +85,7 @@ func (c *Cluster) Do(ctx context.Context, command dems.Command) (frontend.Reply,
 	return reply, err
 }
 
-// DoSome implements frontend.Streamer.
+// DoSome executes a prefix of commands, like frontend.Core.DoSome.
 func (c *Cluster) DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error) {
 	who, isAccount := callerOf(ctx)
 	switch {

@@ -9,7 +9,6 @@ import (
 
 	"dems"
 	"dems/access"
-	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/internal/cost"
 	"dems/frontend/rest/internal/accountlimits"
@@ -95,9 +94,6 @@ type site struct {
 func run(t *testing.T, config accountlimits.Config, test func(s *site)) {
 	synctest.Test(t, func(t *testing.T) {
 		machine, err := fakecluster.NewCluster()
-		if err == nil {
-			_, err = machine.Change(t.Context(), cluster.Change{Kind: cluster.Raise, Level: cluster.MaxLevel})
-		}
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -31,7 +31,7 @@ func AppendFrequent(dst []byte, result *dems.Result) []byte {
 func appendBooking(dst []byte, result *dems.Result) []byte {
 	dst = append(result.Customer.AppendText(append(dst, `"booking":{"customerID":"`...)), '"')
 	dst = append(result.Booking.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
-	dst = appendWord(dst, `,"eventType":"`, result.Booking.TypeString()) // empty if Shorten removed it for an old client
+	dst = appendWord(dst, `,"eventType":"`, result.Booking.TypeString())
 
 	party := &result.Party
 	dst = appendNumber(dst, `,"seats":`, uint64(party.Seats))

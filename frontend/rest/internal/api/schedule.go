@@ -53,13 +53,8 @@ func WriteSchedule(w io.Writer, buffer []byte, result *dems.Result) error {
 }
 
 // ticketsOf returns the tickets for event, and the remaining tickets after them. The nodes list tickets in the same
-// order as bookings. Any tickets before those for event are skipped, because they belong to bookings that Shorten has
-// removed for an old client. Below feature level 3, there are no tickets.
+// order as bookings.
 func ticketsOf(event dems.EventKey, tickets []dems.Ticket) (own, rest []dems.Ticket) {
-	for len(tickets) > 0 && tickets[0].Event != event {
-		tickets = tickets[1:]
-	}
-
 	count := 0
 	for count < len(tickets) && tickets[count].Event == event {
 		count++

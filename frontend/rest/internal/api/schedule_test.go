@@ -43,9 +43,10 @@ func drawSchedule(t *rapid.T, full dems.Ticket) dems.Result {
 			result.Waits = append(result.Waits, dems.Wait{Customer: result.Customer, Event: event, Position: 2})
 		}
 
-		if sometimes() { // otherwise, omit the booking but keep its tickets, as Shorten does for old clients
-			result.Bookings = append(result.Bookings, event)
+		if sometimes() { // the customer only holds or waits
+			continue
 		}
+		result.Bookings = append(result.Bookings, event)
 		for number := range uint64(rapid.IntRange(1, 3).Draw(t, "tickets")) {
 			var ticket dems.Ticket
 			if sometimes() {
@@ -59,10 +60,6 @@ func drawSchedule(t *rapid.T, full dems.Ticket) dems.Result {
 			ticket.Place = rapid.SampledFrom([]string{"", "//1", `"Süd"/\/東`}).Draw(t, "place")
 			result.Tickets = append(result.Tickets, ticket)
 		}
-	}
-
-	if sometimes() { // below feature level 3, there are no tickets
-		result.Tickets = nil
 	}
 	return result
 }

@@ -19,7 +19,7 @@ import (
 const browseName = "browseEvents"
 
 // maxMembers limits the number of fields in a line. It exceeds the number that any operation accepts. field.Later
-// counts the event fields that were added after feature level 2.
+// counts the event fields that follow the first eight.
 const maxMembers = 32 + field.Later
 
 // member is a field of the JSON object in a line.
@@ -177,7 +177,7 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 		return wrongKind(m, "a JSON number")
 	case m.kind != '"' && !p.IsNumber():
 		return wrongKind(m, "a JSON string")
-	case op.Places().Body.Has(p): // as in a request body, an empty label or category counts as omitted
+	case op.Locations().Body.Has(p): // as in a request body, an empty label or category counts as omitted
 	case input.Trim(m.text) == "" && field.Of(p) == nil && op.Describe().Optional.Has(p):
 		m.text = "," // an empty value must not count as omitted, so use one that no parser accepts
 	case p == dems.ParamIfMatch:

@@ -139,16 +139,11 @@ func (e *lineExecutor) count(command *dems.Command, response failurecount.Respon
 	})
 }
 
-// answer adds the answer to line number, whose result is replies.Results[0]. It returns an error instead if the client
-// is too old to parse the result, or if the result is RateLimited, which has to end the stream.
+// answer adds the answer to line number, whose result is replies.Results[0]. It returns an error instead if the result
+// is RateLimited, which has to end the stream.
 func (e *lineExecutor) answer(number int, command *dems.Command, replies *frontend.Replies) error {
 	if result := &replies.Results[0]; result.Code == dems.RateLimited {
 		return &dems.Error{Code: result.Code, Detail: e.answers.advise(command, result)}
-	}
-	if e.stream.isClientBeforeLevel3 {
-		if err := api.Shorten(command, &replies.Results[0]); err != nil {
-			return err
-		}
 	}
 
 	e.answers.result(number, command, replies)
@@ -183,7 +178,7 @@ func (e *lineExecutor) begin() (context.Context, context.CancelFunc, error) {
 	return ctx, cancel, context.Cause(e.stream.open)
 }
 
-// do executes a prefix of commands, and returns the results and the error like frontend.Streamer.DoSome.
+// do executes a prefix of commands, and returns the results and the error like frontend.Core.DoSome.
 func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 	ctx, cancel, err := e.begin()
 	defer cancel()
@@ -223,7 +218,6 @@ func (e *lineExecutor) browse(l line) error {
 		return err
 	}
 
-	l.browse.ShortOnly = e.stream.isClientBeforeLevel3
 	browse := func(ctx context.Context) (frontend.Reply, error) {
 		return e.stream.config.Cluster.Browse(ctx, *l.browse)
 	}

@@ -39,7 +39,7 @@ const (
 
 // Cluster executes the lines of a stream.
 type Cluster interface {
-	frontend.Streamer
+	DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error)
 	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
 }
 

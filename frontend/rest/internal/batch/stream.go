@@ -56,8 +56,6 @@ type stream struct {
 	open context.Context
 	end  context.CancelCauseFunc
 
-	isClientBeforeLevel3 bool // see api.IsClientBeforeLevel3
-
 	answered atomic.Int64 // number of the last line that has its answer
 	advanced wait.Signal  // set whenever answered increases
 
@@ -84,8 +82,6 @@ func newStream(ctx context.Context, config *Config, lines prometheus.Counter, re
 
 // serve answers the lines of the request. It returns an error if the response is not complete.
 func (s *stream) serve() error {
-	s.isClientBeforeLevel3 = api.IsClientBeforeLevel3(s.request.HTTP)
-
 	_ = s.connection.EnableFullDuplex() // HTTP/2 is always full duplex
 	_ = s.connection.SetWriteDeadline(time.Time{})
 	if expectsContinue(s.request.HTTP) {

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/importing/planfile"
 	"dems/internal/importing/sheet"
 )
@@ -31,8 +30,7 @@ type HallCategory struct {
 	Places int    `json:"places"`
 }
 
-// PreviewHall converts a file to a seating plan, without storing it. It contacts the cluster only if the file has a
-// drawing, to check the feature level.
+// PreviewHall converts a file to a seating plan, without storing it.
 func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *HallPreview, err error) {
 	var options planfile.Options
 	if err := parseOptions(request.Query, HallParameters, options.Set); err != nil {
@@ -42,7 +40,7 @@ func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *Hal
 	err = s.inTurn(ctx, &request, func(ctx context.Context, limits sheet.Limits) error {
 		texts, err := limits.OpenTexts(ctx, request.File, request.Query.Get(sheetParameter), options.IsHeading)
 		if err == nil {
-			preview, err = describeHall(texts, options, func() bool { return s.lacksDrawings(ctx) })
+			preview, err = describeHall(texts, options)
 		}
 		if err != nil {
 			return fileError{err}
@@ -52,16 +50,7 @@ func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *Hal
 	return preview, err
 }
 
-// lacksDrawings reports whether the cluster's feature level is known to be too low for drawings in seating plans.
-func (s *Server) lacksDrawings(ctx context.Context) bool {
-	timely, cancel := context.WithTimeout(ctx, s.config.Deadline)
-	defer cancel()
-
-	_, level, err := s.config.Describe(timely)
-	return err == nil && !feature.Has(level, feature.Drawings)
-}
-
-func describeHall(texts *sheet.Texts, options planfile.Options, lacksDrawings func() bool) (*HallPreview, error) {
+func describeHall(texts *sheet.Texts, options planfile.Options) (*HallPreview, error) {
 	reading, err := planfile.Read(texts, options)
 	if err != nil {
 		return nil, err
@@ -72,9 +61,6 @@ func describeHall(texts *sheet.Texts, options planfile.Options, lacksDrawings fu
 	}
 
 	notes := reading.Notes
-	if reading.Plan.Drawing != nil && lacksDrawings() {
-		notes = append([]string{reading.DropDrawing()}, notes...) // put it first, because the report truncates the notes
-	}
 	if !reading.Blocked() {
 		notes = append(planfile.Review(reading.Layout), notes...)
 	}

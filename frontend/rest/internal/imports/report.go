@@ -70,7 +70,7 @@ type Refusals struct {
 
 // Row identifies a row of the file, and summarises its command.
 type Row struct {
-	sheet.Place
+	sheet.Location
 	Op       dems.Op      `json:"op"`
 	Type     string       `json:"eventType,omitzero"`
 	ID       dems.EventID `json:"eventID,omitzero"`
@@ -106,10 +106,10 @@ type Field struct {
 func newRow(step *importer.Step) Row {
 	c, after := &step.Command, step.After()
 	row := Row{
-		Place: step.Place, Op: c.Op, Type: c.Event.TypeString(), ID: c.Event.ID, Customer: c.Customer, Party: c.Party,
+		Location: step.Location, Op: c.Op, Type: c.Event.TypeString(), ID: c.Event.ID, Customer: c.Customer, Party: c.Party,
 		Title: after.Title, StartTime: after.StartTime,
 	}
-	if date := dems.PlaceOf(c.Event.ID, &after).Date; date.Valid() {
+	if date := dems.StartOf(c.Event.ID, &after).Date; date.Valid() {
 		row.Date = date
 	}
 	return row
@@ -147,7 +147,7 @@ func (r *recorder) Refused(step importer.Step, code, detail string) error {
 func (r *recorder) Planned(step importer.Step) error {
 	if !step.Command.Op.Mutates() {
 		return api.Malformed("The operation %s in %s only reads data, so it cannot be imported. Remove it, or use POST /v1/batch.",
-			step.Command.Op, step.Place)
+			step.Command.Op, step.Location)
 	}
 
 	row, changes := newRow(&step), step.Changes()
@@ -244,7 +244,7 @@ func reportOn(sheets, notes []string, all *importer.Problems) FileReport {
 func examples(problems []*sheet.Problem) (first []sheet.Problem) {
 	for _, p := range problems[:min(len(problems), maxExamples)] {
 		first = append(first, sheet.Problem{
-			Place: p.Place, Column: sheet.Cut(p.Column, maxCharacters), Value: sheet.Cut(p.Value, maxCharacters),
+			Location: p.Location, Column: sheet.Cut(p.Column, maxCharacters), Value: sheet.Cut(p.Value, maxCharacters),
 			Cause: sheet.Cut(p.Cause, maxSentence),
 		})
 	}

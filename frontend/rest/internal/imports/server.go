@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"time"
 	"unicode"
@@ -25,7 +26,8 @@ type Cluster interface {
 	batch.Cluster
 	Read(ctx context.Context, command dems.Command) (frontend.Reply, error)
 	Contacts(ctx context.Context, search cluster.ContactSearch) (cluster.FoundContacts, frontend.Reply, error)
-	frontend.Feed
+	Changes(ctx context.Context, query frontend.ChangesQuery) (frontend.ChangePage, error)
+	Export(ctx context.Context, city dems.City, begin func(frontend.Export) (io.Writer, error)) error
 }
 
 // Config is what imports need. All fields are required.
@@ -33,8 +35,8 @@ type Config struct {
 	Cluster Cluster
 	Adviser batch.Adviser
 	Names   api.Names
-	// Describe returns the cluster's current cities, types and time zones, and its feature level.
-	Describe func(ctx context.Context) (dems.Catalogue, uint8, error)
+	// Describe returns the cluster's current cities, types and time zones.
+	Describe func(ctx context.Context) (dems.Catalogue, error)
 	Deadline time.Duration    // of each call to the cluster
 	Running  context.Context  // ends when a shutdown can no longer wait for imports
 	Now      func() time.Time // stamps commands
@@ -169,7 +171,7 @@ func (j *job) prepare(ctx context.Context, options importer.Options) (err error)
 	if err := j.request.Verify(timely); err != nil {
 		return err
 	}
-	options.Catalogue, options.Level, err = config.Describe(timely)
+	options.Catalogue, err = config.Describe(timely)
 	if err != nil {
 		return err
 	}

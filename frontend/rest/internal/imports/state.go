@@ -18,15 +18,12 @@ import (
 // Read implements importer.Cluster.
 func (s *session) Read(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
 	if query.AllEvents {
-		return s.export(ctx, query, each)
+		return s.export(ctx, each)
 	}
 
 	for city, days := range query.Days {
 		since, err := s.lastChangeIn(ctx, city)
-		switch {
-		case dems.CodeOf(err) == dems.UpgradeRequired:
-			err = s.readLists(ctx, query, each)
-		case err == nil:
+		if err == nil {
 			err = s.browse(ctx, dems.Browse{City: city, From: days.From, Until: days.Until}, since, each)
 		}
 		if err != nil {
@@ -42,13 +39,9 @@ func (s *session) Read(ctx context.Context, query importer.Query, each func(dems
 	return nil
 }
 
-func (s *session) export(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
+func (s *session) export(ctx context.Context, each func(dems.ExportLine) error) error {
 	lines := &exportReader{each: each}
-	err := s.config.Cluster.Export(ctx, s.user.City, func(frontend.Export) (io.Writer, error) { return lines, nil })
-	if dems.CodeOf(err) == dems.UpgradeRequired {
-		return s.readLists(ctx, query, each)
-	}
-	return err
+	return s.config.Cluster.Export(ctx, s.user.City, func(frontend.Export) (io.Writer, error) { return lines, nil })
 }
 
 // lastChangeIn returns the log index that pages of city must have reached, so that they include every acknowledged
@@ -132,29 +125,6 @@ func (s *session) browseOnce(ctx context.Context, wanted dems.Browse) (dems.Resu
 
 	reply, err := s.config.Cluster.Browse(ctx, wanted)
 	return reply.Result, err
-}
-
-// readLists is the fallback for feature level 1, which has neither exports nor a change feed. It lists the events of
-// each built-in type instead.
-func (s *session) readLists(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
-	for _, eventType := range dems.EventTypes {
-		list, err := s.read(ctx, dems.Command{Op: dems.ListEventAvailability, Event: dems.EventKey{Type: eventType}})
-		if err != nil {
-			return err
-		}
-
-		isForeign := func(event dems.EventView) bool { return event.Key.ID.City != s.user.City }
-		for _, event := range slices.DeleteFunc(slices.Clone(list.Events), isForeign) {
-			err := each(dems.ExportLine{Kind: dems.ExportEvent, Event: event})
-			if err == nil && event.Booked > 0 && query.Events[event.Key] {
-				err = s.readSeats(ctx, event.Key, dems.ExportBooking, each)
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // readSeats calls each for every booked seat of event, or for every held seat if kind is ExportHold.

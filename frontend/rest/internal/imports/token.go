@@ -40,8 +40,8 @@ func parseToken(text string) (token, error) {
 
 func newNonce() string { return rand.Text()[:26] }
 
-// laterParameters were added after the first release of imports. They are included in the digest only if they are
-// present, so that older front ends compute the same digest for a request that doesn't use them.
+// laterParameters are included in the digest only if they are present. Every new parameter belongs here: during a rolling
+// upgrade, a preview and its import can reach front ends of different versions, which must compute the same digest.
 var laterParameters = []string{
 	sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest, sheet.FlagZones, sheet.FlagTwoYears, importer.FlagOverLimit,
 	sheet.FlagContacts, importer.FlagContactChanges, importer.FlagAccounts,

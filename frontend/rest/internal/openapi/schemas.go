@@ -73,7 +73,7 @@ func (g *generator) derive(name any) object {
 func (g *generator) addBody(r *Route, name string) {
 	var properties object
 	required := []any{}
-	for p := range r.Op.Places().Body.All() {
+	for p := range r.Op.Locations().Body.All() {
 		value := g.requestValue(r, p.String())
 		switch {
 		case !r.Op.Describe().Optional.Has(p):

@@ -37,7 +37,7 @@ type Cache struct {
 	held map[Key]*entry
 }
 
-// Source is the part of a frontend.Cluster that provides pages.
+// Source is the part of a cluster that provides pages.
 type Source interface {
 	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
 }
@@ -45,8 +45,6 @@ type Source interface {
 // Key identifies a page by the unparsed URL of its request, so that a cache hit needs no parsing.
 type Key struct {
 	Path, Query string // of the URL
-	// ShortOnly is set for old clients, whose pages omit some events. See dems.Browse.ShortOnly.
-	ShortOnly bool
 }
 
 // Page is an encoded response: a page of events, one or more seating plans, or a seat map. Callers share it, and must

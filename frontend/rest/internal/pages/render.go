@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"errors"
 	"strconv"
 
 	"dems"
@@ -52,5 +53,5 @@ func contentOf(result *dems.Result, browse *dems.Browse, expands bool) (any, err
 		}
 		return map[string]dems.Plan{"plan": result.Plans[0]}, nil
 	}
-	return nil, &dems.Error{Code: dems.UpgradeRequired} // the Source has ignored Subject, so it supports only events
+	return nil, errors.New("the result lacks the seating plan or the seat map")
 }
