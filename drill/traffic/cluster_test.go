@@ -3,12 +3,16 @@ package traffic
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems/client"
 	"dems/drill/history"
+	"dems/frontend/rest"
 	"dems/test/fakecluster"
+	"dems/test/faultnet"
 	"dems/test/race"
 	"dems/test/testcluster"
 )
@@ -88,13 +92,18 @@ func TestFrontEndCloses(t *testing.T) {
 	}
 }
 
-// TestLeaderDiesDuringARun kills the leader of three real nodes under load, and starts it again.
-func TestLeaderDiesDuringARun(t *testing.T) {
+// TestLeaderDiesDuringARun kills the leader of three real nodes under load, and starts it again. It runs in virtual
+// time, because on a busy machine the race detector can slow the nodes down until no leader keeps its lease.
+func TestLeaderDiesDuringARun(t *testing.T) { synctest.Test(t, testLeaderDiesDuringARun) }
+
+func testLeaderDiesDuringARun(t *testing.T) {
 	operations := 6000 / max(race.Slowdown, shortening)
 	c := testcluster.Start(t, testcluster.Config{})
-	url := c.FrontEnd().URL
+	// Without a delay, requests take no virtual time. With this one, most clients are waiting when the leader dies.
+	c.Network.SetAll(faultnet.Link{Delay: 5 * time.Millisecond})
 	under := make(chan struct{})
-	api := newNetworkClient(t, operations/4, func() { close(under) }, url)
+	w := &wire{handler: rest.NewHandler(c.Core("fe1"), rest.Config{}), limit: operations / 4, reached: func() { close(under) }}
+	api := w.client(t, 20*time.Second)
 	recorder := history.NewRecorder()
 	traffic, err := Prepare(t.Context(), Config{API: api, Recorder: recorder, Rate: 1500, Clients: 24,
 		GroupOperations: 150, MaxOperations: uint64(operations)})
@@ -105,6 +114,7 @@ func TestLeaderDiesDuringARun(t *testing.T) {
 	go func() { ended <- traffic.Run(t.Context()) }()
 	<-under
 	killed := c.WaitLeader()
+	killedAt := recorder.Elapsed()
 	c.KillNode(killed)
 	c.WaitLeader()
 	c.StartNode(killed)
@@ -117,6 +127,12 @@ func TestLeaderDiesDuringARun(t *testing.T) {
 	}
 	checkFindings(t, traffic)
 	checkLinearizable(t, recorder.Operations())
+	wasWriting := func(o history.Operation) bool {
+		return o.Command.Op.Mutates() && o.Call <= killedAt && killedAt < o.Return
+	}
+	if !slices.ContainsFunc(recorder.Operations(), wasWriting) {
+		t.Error("no write was in flight when the leader died")
+	}
 	counts := recorder.Counts()
 	t.Logf("killed %s, %+v", killed, counts)
 	if counts.Failed+counts.Unknown > 0 {

@@ -216,7 +216,7 @@ func (c *Cluster) NodeConfig(id cluster.NodeID) node.Config {
 	config.Peers = c.flags[id]
 	config.Cities = dems.DefaultCities()
 	config.Version, config.Logger = "test", c.logger(string(id))
-	// Short enough for tests of elections, long enough for the race detector on a busy machine.
+	// Short, for the tests of elections. With the race detector on a busy machine, several nodes need virtual time.
 	config.HeartbeatTimeout, config.LeaderLease = 250*time.Millisecond, 250*time.Millisecond
 	if c.config.Change != nil {
 		c.config.Change(&config)
