@@ -182,6 +182,21 @@ func TestBelowTheFloorOnlyAdministrationWorks(t *testing.T) {
 	}
 }
 
+// The other two nodes are a majority, so the front end knows the level before n1 has reported its version.
+func TestOlderNodesAreNamedAfterTheFirstPolls(t *testing.T) {
+	isLate := func(h *harness) {
+		h.fake.setLies(h.node(1), lies{status: func(*cluster.NodeStatus) { time.Sleep(members.PollTimeout / 2) }})
+	}
+	isSilent := func(h *harness) { h.fake.setReach(h.node(1), silent) }
+
+	for cause, disturb := range map[string]func(h *harness){"(n1, n2, n3)": isLate, "(n2, n3)": isSilent} {
+		withOldCluster(t, cluster.Floor-1, 3, func(h *harness) {
+			disturb(h)
+			h.wantOutdated(h.startBeside(olderVersion), cause, members.PollTimeout+2*members.RefreshInterval)
+		})
+	}
+}
+
 // n2 is asked first, but lags behind the last write of another front end.
 func TestBackupBelowTheFloorHasEveryWrite(t *testing.T) {
 	withOldCluster(t, cluster.Floor-1, 3, func(h *harness) {

@@ -161,9 +161,10 @@ func (g *LevelGate) Run(ctx context.Context) {
 	}
 }
 
-// findCause returns why the cluster of view is below the floor, or nil if no majority tells.
+// findCause returns why the cluster of view is below the floor, or nil if that is not known yet.
 func (g *LevelGate) findCause(ctx context.Context, view *View) *belowFloor {
-	if !view.HasVoters() {
+	// The cause depends on the version of every voter. A first poll ends within PollTimeout, even if the node is down.
+	if !view.HasVoters() || slices.ContainsFunc(view.Voters, (*Node).awaitsFirstPoll) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, NodeTimeout)
@@ -222,9 +223,11 @@ func (v *View) HasFloor() bool { return v.Level() >= cluster.Floor }
 // isBlockedByOldNodes reports whether this front end reaches no majority, and a node that it would need has no protocol
 // in common with it. In a cluster that has reached the floor, such a node is only one more that is down.
 func (v *View) isBlockedByOldNodes() bool {
-	isAwaited := func(n *Node) bool { return !n.Peer().Polled }
-	return v.IsTooOld() || !v.HasFloor() && !v.IsInTouch() && v.countTooOld() > 0 && !slices.ContainsFunc(v.Nodes, isAwaited)
+	return v.IsTooOld() ||
+		!v.HasFloor() && !v.IsInTouch() && v.countTooOld() > 0 && !slices.ContainsFunc(v.Nodes, (*Node).awaitsFirstPoll)
 }
+
+func (n *Node) awaitsFirstPoll() bool { return !n.Peer().Polled }
 
 // IsTooOld reports whether so many nodes have no protocol in common with this front end that the others are no majority.
 // Waiting for the nodes is pointless then.
