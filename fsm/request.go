@@ -218,9 +218,13 @@ func (r *seatRequest) findRoom(w *want, count *eventCount) dems.Code {
 
 	// Seats that the request frees count as room, so an exchange works at a full event.
 	e := w.event
-	fitsEvent := count.more <= int(e.free())
-	fitsCategory := w.seats <= e.freeWithBlocked(w.category, r.pickedBlocked(w))+r.freedIn(e, w.category)
-	if !fitsEvent || !fitsCategory {
+
+	// This comparison must decide at once. If its result is kept across a call, Go 1.27 on amd64 cuts count.more to 32 bits,
+	// and loses its sign; see TestCompilerCutsNoOperand.
+	if count.more > int(e.free()) {
+		return dems.EventFull
+	}
+	if w.seats > e.freeWithBlocked(w.category, r.pickedBlocked(w))+r.freedIn(e, w.category) {
 		return dems.EventFull
 	}
 	return r.findPlaces(w)
