@@ -1,9 +1,7 @@
 package dems
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"math"
 	"strconv"
 	"strings"
@@ -505,20 +503,6 @@ func (p *Patch) appendMember(dst []byte, detail Parameter) []byte {
 		return append(dst, text...)
 	}
 	return appendQuoted(dst, text)
-}
-
-// appendQuoted appends any text as a JSON string.
-func appendQuoted(dst []byte, text string) []byte {
-	needsCare := func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }
-	if !strings.ContainsFunc(text, needsCare) {
-		return append(append(append(dst, '"'), text...), '"')
-	}
-
-	var quoted bytes.Buffer
-	encoder := json.NewEncoder(&quoted)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(text) // every string has a JSON form
-	return append(dst, bytes.TrimSuffix(quoted.Bytes(), []byte{'\n'})...)
 }
 
 // adviceForOwnEvent returns the message for a well-formed patch that the nodes rejected as malformed, for an event with
