@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/rangetable"
 
 	"dems"
 	"dems/cluster"
@@ -15,6 +18,10 @@ type Sighting struct {
 	Status   cluster.NodeStatus // without an ID if no node answers
 	Stranger string             // why the server at the address does not belong to this cluster, or ""
 }
+
+// cityCharacters are those of Go 1.26. A node rejects a city's name with a character that its version of Go doesn't know, so
+// with a newer one, nodes of different builds would disagree.
+var cityCharacters = rangetable.Assigned("15.0.0")
 
 // CheckChange decides whether the leader may propose change, an operator's request to change the cluster's feature
 // level, nodes, cities or settings, or to trim its history. If not, the result has an error code and an explanation.
@@ -35,8 +42,14 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 		return v.checkRemoveNode(change.Node)
 	}
 
-	// The remaining kinds, PutCity and PutZone, add or update a city. Parsing cannot fail, because the state machine
-	// has formatted the list.
+	// The remaining kinds, PutCity and PutZone, add or update a city.
+	for _, r := range change.City.Name {
+		if !unicode.Is(cityCharacters, r) {
+			return cluster.Refusef(dems.MalformedRequest, "The city's name contains %U, which is newer than Unicode 15. Remove it.", r)
+		}
+	}
+
+	// Parsing cannot fail, because the state machine has formatted the list.
 	cities, _ := dems.ParseCities(v.Topology.Cities)
 	isNew := !cities.Has(change.City.City)
 	if isNew && change.City.Name == "" {

@@ -186,6 +186,19 @@ func TestCheckPutCity(t *testing.T) {
 	wantRefusal(t, "one too many", put(dems.MaxCities, dems.MaxCities), dems.UnsafeChange, "at most")
 }
 
+func TestCityNamesMeanTheSameToEveryBuild(t *testing.T) {
+	for _, kind := range []cluster.ChangeKind{cluster.PutCity, cluster.PutZone} {
+		put := func(name string) cluster.Changed {
+			city := dems.NamedCity{City: dems.City{'T', 'Y', 'O'}, Name: name}
+			v := leaderView("1 2 3")
+			v.Topology.Level = cluster.Floor
+			return CheckChange(v, &cluster.Change{Kind: kind, City: city, Zone: "UTC"}, &Sighting{})
+		}
+		equal(t, cluster.Changed{Created: true}, put("Tōkyō 東京 \U0001FAAD")) // a fan, from Unicode 15
+		wantRefusal(t, "a harp, from Unicode 16", put("Tokyo \U0001FA89"), dems.MalformedRequest, "U+1FA89")
+	}
+}
+
 func TestCheckZonesAndSettings(t *testing.T) {
 	// zone sets a city's time zone. With a name, it also adds the city.
 	zone := func(city, name string) *cluster.Change {
