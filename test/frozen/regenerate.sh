@@ -15,6 +15,7 @@ postgres=
 trap '[[ -z $follower ]] || kill $follower; [[ -z $server ]] || stop; [[ -z $postgres ]] || stop_postgres; rm -rf "$work"' EXIT
 
 table=$here/../internal/release/release.go
+export "$(grep -o 'GOTOOLCHAIN=go[0-9.]*' "$table")"
 level=$(sed -n "s/.*Commit: \"$commit\", Level: \([0-9]*\).*/\1/p" "$table")
 [[ -n $level ]] || { echo "$commit has no row in $table" >&2; exit 1; }
 first_of_level=$(sed -n "s/.*Commit: \"\(.*\)\", Level: $level}.*/\1/p" "$table" | head -1)

@@ -265,16 +265,16 @@ func strainedDemsd(t *testing.T) string {
 
 // demsdWithSwitch is like strainedDemsd, but the binary has the sweep's switch in function.
 func demsdWithSwitch(t *testing.T, function string) string {
-	source := "."
+	source, build := ".", harness.BuildCached
 	if *measureRelease {
-		source = harness.SharedSource(t, harness.LastRelease)
+		source, build = harness.SharedSource(t, harness.LastRelease), harness.BuildReleased
 	}
 
 	dir := t.TempDir()
 	overlay, _, err := instrument.Overlay(source, dir, func(name string) bool { return name == function })
 	harness.MustSucceed(t, err)
 	program := filepath.Join(dir, "demsd")
-	harness.BuildCached(t, source, program, "-overlay", overlay, instrument.Program)
+	build(t, source, program, "-overlay", overlay, instrument.Program)
 	return program
 }
 

@@ -10,12 +10,14 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"dems/test/internal/release"
 )
 
 // Build builds the main packages with the given import paths into dir.
 func Build(dir string, packages ...string) error {
 	for _, importPath := range packages {
-		if err := build(".", filepath.Join(dir, path.Base(importPath)), importPath); err != nil {
+		if err := build(".", nil, filepath.Join(dir, path.Base(importPath)), importPath); err != nil {
 			return err
 		}
 	}
@@ -26,17 +28,24 @@ func Build(dir string, packages ...string) error {
 // arguments are the build flags and the package.
 func BuildCached(t *testing.T, source, program string, arguments ...string) {
 	t.Helper()
-	MustSucceed(t, build(source, program, append([]string{"-trimpath"}, arguments...)...))
+	MustSucceed(t, build(source, nil, program, append([]string{"-trimpath"}, arguments...)...))
+}
+
+// BuildReleased is BuildCached for the source of a release, which needs its own version of Go.
+func BuildReleased(t *testing.T, source, program string, arguments ...string) {
+	t.Helper()
+	MustSucceed(t, build(source, []string{release.Toolchain}, program, append([]string{"-trimpath"}, arguments...)...))
 }
 
 // build has go run copy the program, because go run caches what it links, and go build doesn't. Otherwise every suite
 // would link the same binaries again. Unlike go build, go run doesn't record the commit in the binary.
-func build(source, program string, arguments ...string) error {
+func build(source string, environment []string, program string, arguments ...string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), BuildDeadline)
 	defer cancel()
 
 	command := exec.CommandContext(ctx, "go", slices.Concat([]string{"run", "-exec", "cp"}, arguments, []string{program})...)
 	command.Dir = source
+	command.Env = append(command.Environ(), environment...)
 	command.WaitDelay = OutputDeadline
 	if output, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", command, err, output)

@@ -90,7 +90,7 @@ func buildEdited(edits []planted.Edit) (string, error) {
 		return "", err
 	}
 	program := filepath.Join(folder, "demsd")
-	return program, build(".", program, "-overlay", overlay, "dems/cmd/demsd")
+	return program, build(".", nil, program, "-overlay", overlay, "dems/cmd/demsd")
 }
 
 // Outcome is the result of a program that has ended.

@@ -26,6 +26,10 @@ var All = []Release{
 	{Version: "0.12.0", Commit: "d5f25f79", Level: 10},
 }
 
+// Toolchain is the environment variable that selects the version of Go for which the releases were made. The go command
+// downloads it as a module. Go 1.27 would miscompile their state machine, and hide differences between the two versions.
+const Toolchain = "GOTOOLCHAIN=go1.26.8"
+
 // HasMirror reports whether the release includes demsmirror, which came with level 8.
 func (r Release) HasMirror() bool { return r.Level >= 8 }
 
