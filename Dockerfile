@@ -3,7 +3,7 @@
 #   docker build .   compiles in a container, and needs only Docker and internet access
 #   make image       compiles on this machine, and needs Go but no registry (see packaging/Dockerfile.prebuilt)
 
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 # Update the time zones, because those in the base image and in Go can be many months old.
 RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends tzdata
 WORKDIR /src

@@ -1,11 +1,11 @@
 package dems
 
 import (
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"time"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // ResultBody is the JSON form of a successful operation's result, as front ends send it to clients. As in Result, the
@@ -402,9 +402,15 @@ func (c Code) Problem(status int, detail string) Problem {
 // In the API, an event type is one JSON field, eventType. The body structs store it in two fields, Type and TypeName,
 // and the methods below convert between these forms.
 //
-// They implement only the interfaces of encoding/json/v2. A MarshalJSON method would be promoted to any application's
-// struct that embeds a body, and encoding/json would then omit that struct's other fields. As a consequence,
-// encoding/json writes a custom type as "eventType":"(own)","typeName":"play", and reads only that form.
+// They work only for encoding/json/v2. The methods are promoted to any application's struct that embeds a body, and
+// encoding/json would omit that struct's other fields if it used them. As a consequence, encoding/json writes a custom type
+// as "eventType":"(own)","typeName":"play", and reads only that form.
+
+// isOldJSON reports whether options are those of encoding/json.
+func isOldJSON(options json.Options) bool {
+	isSet, _ := json.GetOption(options, jsonv1.CallMethodsWithLegacySemantics)
+	return isSet
+}
 
 // typed wraps a body to shadow two of its JSON fields: Name replaces eventType, and Hidden suppresses typeName.
 type typed[B any] struct {
@@ -416,7 +422,7 @@ type typed[B any] struct {
 // marshalTyped encodes body with the custom type typeName as its eventType. If typeName is empty, it returns
 // errors.ErrUnsupported, which makes the encoder fall back to its default encoding.
 func marshalTyped[B any](encoder *jsontext.Encoder, body *B, typeName string) error {
-	if typeName == "" {
+	if typeName == "" || isOldJSON(encoder.Options()) {
 		return errors.ErrUnsupported
 	}
 	return json.MarshalEncode(encoder, &typed[B]{Body: body, Name: typeName})
@@ -424,6 +430,10 @@ func marshalTyped[B any](encoder *jsontext.Encoder, body *B, typeName string) er
 
 // unmarshalTyped decodes body, and splits the JSON field eventType into *eventType and *typeName.
 func unmarshalTyped[B any](decoder *jsontext.Decoder, body *B, eventType *EventType, typeName *string) error {
+	if isOldJSON(decoder.Options()) {
+		return errors.ErrUnsupported
+	}
+
 	read := typed[B]{Body: body}
 	if err := json.UnmarshalDecode(decoder, &read); err != nil || read.Name == "" {
 		return err

@@ -6,6 +6,5 @@
 // custom event type. A "place", as in PlaceList, is a numbered seat. A Plan is a seating plan, and a Wait is a
 // waiting-list entry. In comments on fields, names such as bookEvent are the operations that use the field.
 //
-// The package depends only on the standard library and the module that provides encoding/json/v2. It does no I/O, never
-// reads the clock, and starts no goroutines.
+// The package depends only on the standard library. It does no I/O, never reads the clock, and starts no goroutines.
 package dems

@@ -1,15 +1,14 @@
 package dems
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Drawing is the picture of a seating plan's hall, for display on a seat map. It has no effect on the booking rules.

@@ -2,11 +2,10 @@ package dems
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Most parameters are parsed, checked and written generically, according to their row in the parameters table and the

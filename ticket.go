@@ -2,14 +2,13 @@ package dems
 
 import (
 	"encoding/base32"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"iter"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Ticket is a ticket for one booked seat. If the enclosing value already identifies the event, customer or order, the

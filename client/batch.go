@@ -116,7 +116,7 @@ func (c *Client) batch(ctx context.Context, fill func(w *window, id string) erro
 		b.record(ctx, entry, err)
 		if err != nil && err != errLeft {
 			first := b.window.first()
-			yield(BatchAnswer{Reply: Reply{Key: first.key}, Line: first.number}, err)
+			yield(BatchAnswer{Key: first.key, Line: first.number}, err)
 		}
 	}
 }

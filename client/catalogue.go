@@ -2,11 +2,10 @@ package client
 
 import (
 	"context"
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 )

@@ -3,11 +3,10 @@ package client
 import (
 	"cmp"
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"log/slog"
 	"net/http"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 )

@@ -91,7 +91,7 @@ func (c *Client) ReleaseOrder(ctx context.Context, customer dems.UserID, orderID
 }
 
 func orderCommand(op dems.Op, customer dems.UserID, orderID string) dems.Command {
-	return dems.Command{Op: op, Customer: customer, Party: dems.Party{OrderID: orderID}}
+	return dems.Command{Op: op, Customer: customer, OrderID: orderID}
 }
 
 // BookSeats is like BookEvent, but lets you specify the number of seats and their category. If you don't specify a
@@ -140,7 +140,7 @@ func (c *Client) ListHolds(ctx context.Context, event dems.EventKey, after uint6
 
 // CancelTicket cancels a single booked seat. Only a manager can cancel a ticket that has been checked in.
 func (c *Client) CancelTicket(ctx context.Context, ticket uint64) (*Result, error) {
-	return c.Do(ctx, dems.Command{Op: dems.CancelTicket, Party: dems.Party{Ticket: ticket}})
+	return c.Do(ctx, dems.Command{Op: dems.CancelTicket, Ticket: ticket})
 }
 
 // CheckIn checks in the ticket with the given code, which you can pass exactly as it was scanned or typed. If a ticket
@@ -155,5 +155,5 @@ func (c *Client) CheckIn(ctx context.Context, event dems.EventKey, code string) 
 
 // UndoCheckIn undoes a ticket's check-in, so that it can be checked in again.
 func (c *Client) UndoCheckIn(ctx context.Context, event dems.EventKey, ticket uint64) (*Result, error) {
-	return c.Do(ctx, dems.Command{Op: dems.UndoCheckIn, Event: event, Party: dems.Party{Ticket: ticket}})
+	return c.Do(ctx, dems.Command{Op: dems.UndoCheckIn, Event: event, Ticket: ticket})
 }

@@ -1,11 +1,10 @@
 package client
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"strconv"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 )

@@ -1,10 +1,10 @@
 package client
 
 import (
-	"dems"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"dems"
 )
 
 // rowBody is a row of a seating plan in a change or an export.

@@ -2,10 +2,9 @@ package client
 
 import (
 	"context"
+	"encoding/json/v2"
 	"net/http"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 )

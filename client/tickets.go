@@ -8,13 +8,13 @@ import (
 
 // GetTicket returns a ticket and its code. The ticket's customer, shops and managers can call it.
 func (c *Client) GetTicket(ctx context.Context, ticket uint64) (*Result, error) {
-	return c.Do(ctx, dems.Command{Op: dems.GetTicket, Party: dems.Party{Ticket: ticket}})
+	return c.Do(ctx, dems.Command{Op: dems.GetTicket, Ticket: ticket})
 }
 
 // ReplaceTicket issues a new ticket number and code for a seat, and invalidates the old code. Use it if a code has
 // leaked.
 func (c *Client) ReplaceTicket(ctx context.Context, ticket uint64) (*Result, error) {
-	return c.Do(ctx, dems.Command{Op: dems.ReplaceTicket, Party: dems.Party{Ticket: ticket}})
+	return c.Do(ctx, dems.Command{Op: dems.ReplaceTicket, Ticket: ticket})
 }
 
 // TransferTicket is like ReplaceTicket, but also transfers the seat to another customer. It requires the shop or
@@ -32,13 +32,13 @@ func (c *Client) TransferTicket(ctx context.Context, ticket uint64, to dems.User
 // ReseatTicket moves a ticket to a free seat in the same category, such as Stalls/B/4. The ticket keeps its number,
 // code and check-in status.
 func (c *Client) ReseatTicket(ctx context.Context, ticket uint64, place string) (*Result, error) {
-	return c.Do(ctx, dems.Command{Op: dems.ReseatTicket, Party: dems.Party{Ticket: ticket}, Place: place})
+	return c.Do(ctx, dems.Command{Op: dems.ReseatTicket, Ticket: ticket, Place: place})
 }
 
 // ExchangePlaces is like ReseatTicket, but also works if the seat is booked. The two tickets then exchange seats, and
 // the result's Exchanged field describes the other ticket. Only a manager in the event's city can call it.
 func (c *Client) ExchangePlaces(ctx context.Context, ticket uint64, place string) (*Result, error) {
-	return c.Do(ctx, dems.Command{Op: dems.ReseatTicket, Party: dems.Party{Ticket: ticket}, Place: place, Exchange: true})
+	return c.Do(ctx, dems.Command{Op: dems.ReseatTicket, Ticket: ticket, Place: place, Exchange: true})
 }
 
 // CheckOut records that the guest with the given ticket code has left. The ticket still counts as used, but its next
@@ -50,13 +50,13 @@ func (c *Client) CheckOut(ctx context.Context, event dems.EventKey, code string)
 // CheckInByNumber is like CheckIn, but takes the ticket number, for a guest who cannot show the code. It requires the
 // manager role.
 func (c *Client) CheckInByNumber(ctx context.Context, event dems.EventKey, ticket uint64) (*Result, error) {
-	return c.Do(ctx, dems.Command{Op: dems.CheckIn, Event: event, Party: dems.Party{Ticket: ticket}})
+	return c.Do(ctx, dems.Command{Op: dems.CheckIn, Event: event, Ticket: ticket})
 }
 
 // CheckOutByNumber is like CheckOut, but takes the ticket number, for a guest who cannot show the code. It requires the
 // manager role.
 func (c *Client) CheckOutByNumber(ctx context.Context, event dems.EventKey, ticket uint64) (*Result, error) {
-	return c.Do(ctx, dems.Command{Op: dems.CheckOut, Event: event, Party: dems.Party{Ticket: ticket}})
+	return c.Do(ctx, dems.Command{Op: dems.CheckOut, Event: event, Ticket: ticket})
 }
 
 // CheckOutAll checks out everyone who is inside, for example at the end of a day. The result's Count is the number of

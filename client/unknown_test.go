@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -11,8 +12,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 	"dems/client"
@@ -85,11 +84,9 @@ func TestOwnLinesHaveNothingUnknown(t *testing.T) {
 	for op := dems.Op(1); op.Valid(); op++ {
 		change := dems.Change{
 			ID: dems.Position{Index: 1}, Outcome: dems.Held, Position: 1, Revision: 1, Expires: now,
-			Command: dems.Command{
-				Op: op, Time: now, By: customer, Key: "k", Customer: customer, Event: event, OldEvent: event,
-				Capacity: 1, Seconds: 60, If: dems.Precondition{Revision: 1},
-				Patch: dems.NewPatch(details, slices.Collect(dems.DetailParameters.All())...),
-			},
+			Op: op, Time: now, By: customer, Key: "k", Customer: customer, Event: event, OldEvent: event,
+			Capacity: 1, Seconds: 60, If: dems.Precondition{Revision: 1},
+			Patch:    dems.NewPatch(details, slices.Collect(dems.DetailParameters.All())...),
 			Affected: []dems.Affected{{Customer: customer, Outcome: dems.Rebooked, Event: event}},
 			Effects:  []dems.SeatEffect{{Customer: customer, Event: event, Outcome: dems.Held, Reason: 1, Expires: now}},
 		}

@@ -2,13 +2,12 @@ package client
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // If a front end dies while it is responding, a proxy may end the response as if it were complete. Each kind of body

@@ -1,12 +1,11 @@
 package cluster
 
 import (
+	"encoding/json/jsontext"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 )

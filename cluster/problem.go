@@ -2,12 +2,11 @@ package cluster
 
 import (
 	"context"
+	"encoding/json/v2"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 )
 
 // ProblemCode identifies a kind of problem that a node, a front end or the cluster can have. Later versions may add

@@ -23,14 +23,14 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: make test
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./cmd/...
 
   lint:
     runs-on: ubuntu-latest
-    container: golang:1.26-bookworm # the console is checked with Debian's versions of TypeScript and ESLint
+    container: golang:1.27-bookworm # the console is checked with Debian's versions of TypeScript and ESLint
     timeout-minutes: 30
     env:
       GOFLAGS: -buildvcs=false # the checkout belongs to another user, so git would refuse to read it
@@ -52,7 +52,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: make ${{ matrix.stage }}
 
@@ -61,7 +61,7 @@ jobs:
     name: ${{ matrix.stage }}
     runs-on: ubuntu-latest
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --tmpfs /dev/shm:exec,size=8g # for mounts, network namespaces and systemd
     timeout-minutes: 45
     strategy:
@@ -101,7 +101,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: sudo apt-get update && sudo apt-get install --yes haproxy nginx-light prometheus tzdata
       - run: sudo git config --system --add safe.directory "$PWD"

@@ -1,12 +1,11 @@
 package main
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"dems/cmd/internal/cli"
 	"dems/internal/importing/importer"

@@ -2,11 +2,10 @@ package main
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"os"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/client"

@@ -1,10 +1,9 @@
 package history
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 )

@@ -2,14 +2,13 @@ package rest
 
 import (
 	"context"
+	"encoding/json/v2"
 	"maps"
 	"net/http"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/cluster"

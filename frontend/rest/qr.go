@@ -3,10 +3,9 @@ package rest
 import (
 	"bytes"
 	"context"
+	"encoding/json/v2"
 	"image/png"
 	"net/http"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/frontend/rest/internal/admission"

@@ -374,6 +374,7 @@ func TestUnusualRequests(t *testing.T) {
 			if got := fmt.Sprint(status, " ", body); !strings.Contains(got, wantPart) || !strings.HasPrefix(got, wantStatus+" ") || len(fake.calledMethods()) != 0 {
 				t.Errorf("%.80q: %s, want %s", text, got, want)
 			}
+			synctest.Sleep(time.Second) // net/http waits before it closes a connection with an unread body
 		})
 	}
 }

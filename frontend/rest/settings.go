@@ -3,10 +3,9 @@ package rest
 import (
 	"cmp"
 	"context"
+	"encoding/json/v2"
 	"net/http"
 	"strconv"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/cluster"

@@ -2,12 +2,11 @@ package rest
 
 import (
 	"context"
+	"encoding/json/v2"
 	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"dems/frontend/rest/internal/api"
 )

@@ -2,9 +2,8 @@ package rest
 
 import (
 	"context"
+	"encoding/json/v2"
 	"net/http"
-
-	"github.com/go-json-experiment/json"
 
 	"dems/access"
 	"dems/frontend"

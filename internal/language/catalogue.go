@@ -9,14 +9,14 @@ package language
 
 import (
 	"embed"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"golang.org/x/text/feature/plural"
 	textlanguage "golang.org/x/text/language"
 )

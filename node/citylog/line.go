@@ -2,8 +2,7 @@ package citylog
 
 import (
 	"bytes"
-
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 // maxLineBytes bounds a line when files and pages are read. Records are a few hundred bytes long.

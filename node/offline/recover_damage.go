@@ -3,6 +3,7 @@ package offline
 import (
 	"bufio"
 	"context"
+	"encoding/json/v2"
 	"fmt"
 	"io/fs"
 	"os"
@@ -11,7 +12,6 @@ import (
 
 	"dems/node/storage"
 
-	"github.com/go-json-experiment/json"
 	"github.com/hashicorp/raft"
 )
 

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -10,7 +11,6 @@ import (
 	"dems/node/election"
 	"dems/node/internal/seal"
 
-	"github.com/go-json-experiment/json"
 	"github.com/hashicorp/raft"
 )
 

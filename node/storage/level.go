@@ -2,6 +2,7 @@ package storage
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,8 +14,6 @@ import (
 	"dems/fsm"
 	"dems/internal/feature"
 	"dems/node/internal/seal"
-
-	"github.com/go-json-experiment/json"
 )
 
 // topologyFile stores the newest topology that the node knows, from feature level 2. A node needs it to reach its peers

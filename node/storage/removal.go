@@ -2,11 +2,10 @@ package storage
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"hash/crc32"
-
-	"github.com/go-json-experiment/json"
 
 	"dems/quorum"
 )

@@ -3,6 +3,8 @@
 package browser
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"flag"
 	"fmt"
 	"math"
@@ -16,8 +18,6 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp/kb"
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"dems/frontend/rest"
 	"dems/test/internal/harness"

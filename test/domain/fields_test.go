@@ -2,6 +2,7 @@ package domain
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"io"
 	"maps"
 	"net/http"
@@ -10,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/client"

@@ -3,6 +3,7 @@ package domain
 import (
 	"cmp"
 	stdjson "encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"reflect"
 	"slices"
@@ -10,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"pgregory.net/rapid"
 
 	"dems"
@@ -213,7 +213,7 @@ func TestBodiesHaveTheNameOfTheirType(t *testing.T) {
 	})
 }
 
-// If a body had a MarshalJSON method, a struct that embeds it would inherit the method, and lose its other fields.
+// A struct that embeds a body inherits its methods. If encoding/json used them, the struct would lose its other fields.
 func TestProgramsCanEmbedBodies(t *testing.T) {
 	type row struct {
 		dems.BookingBody
@@ -224,7 +224,7 @@ func TestProgramsCanEmbedBodies(t *testing.T) {
 		{dems.BookingBody{Type: dems.Seminar}, "a"}, {dems.BookingBody{Type: dems.OwnType, TypeName: "play"}, "b"},
 	} {
 		var got row
-		text, _ := stdjson.Marshal(want)
+		text, _ := stdjson.Marshal(&want) // through a pointer, the body's methods are reached
 		if err := stdjson.Unmarshal(text, &got); err != nil || got != want {
 			t.Errorf("%s is read as %+v, %v", text, got, err)
 		}

@@ -3,14 +3,13 @@
 package manual
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"maps"
 	"path"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // api is the part of the OpenAPI document that the reference shows. The tests of frontend/rest

@@ -4,6 +4,7 @@ package smoke
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"errors"
 	"net/http"
 	"os"
@@ -11,8 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"dems/test/internal/harness"
 )

@@ -65,7 +65,7 @@ var libraries = []struct {
 }{
 	{"github.com/hashicorp/raft", "v1.7.3", []string{"node", "transport", "test/simulation", "test/testcluster"}},
 	{"github.com/hashicorp/raft-boltdb/v2", "v2.3.1", []string{"node/storage"}},
-	{"go.etcd.io/bbolt", "v1.5.0", []string{"node/storage"}},
+	{"go.etcd.io/bbolt", "v1.5.1", []string{"node/storage"}},
 }
 
 // file is one Go file of the module.
@@ -218,7 +218,6 @@ func TestImportDirections(t *testing.T) {
 			for _, name := range used.imported(t) {
 				target, ours := directoryOf(name)
 				switch {
-				case inside(name, "github.com/go-json-experiment/json"): // encoding/json/v2, until Go has it
 				case !ours && f.directory == "." && strings.Contains(strings.SplitN(name, "/", 2)[0], "."): // a domain name
 					t.Errorf("%s imports %s: the root package needs the standard library only", used.path, name)
 				case !ours, inside(target, "internal"), inside(target, owner):
@@ -266,11 +265,18 @@ func TestLibraryUsers(t *testing.T) {
 // TestOneJSONParser keeps the programs from parsing with encoding/json, which accepts repeated
 // fields and invalid UTF-8.
 func TestOneJSONParser(t *testing.T) {
-	parses := regexp.MustCompile(`\bjson\.(Unmarshal|NewDecoder|Valid)\(`)
 	for _, f := range load(t) {
-		if !f.test && !inside(f.directory, "test") && slices.Contains(f.imported(t), "encoding/json") &&
-			slices.ContainsFunc(f.lines, parses.MatchString) {
-			t.Errorf("%s parses with encoding/json; use github.com/go-json-experiment/json", f.path)
+		at := slices.Index(f.imported(t), "encoding/json")
+		if f.test || inside(f.directory, "test") || at < 0 {
+			continue
+		}
+
+		name := "json"
+		if alias := f.syntax.Imports[at].Name; alias != nil {
+			name = alias.Name
+		}
+		if slices.ContainsFunc(f.lines, regexp.MustCompile(`\b`+name+`\.(Unmarshal|NewDecoder|Valid)\(`).MatchString) {
+			t.Errorf("%s parses with encoding/json; use encoding/json/v2", f.path)
 		}
 	}
 }

@@ -2,11 +2,10 @@ package importer
 
 import (
 	"context"
+	"encoding/json/v2"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/internal/importing/sheet"

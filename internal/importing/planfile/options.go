@@ -61,13 +61,13 @@ func (o *Options) Set(flag sheet.Flag) (err error) {
 }
 
 func (o *Options) addMapping(text string) error {
-	at := strings.LastIndexByte(text, '=')
-	m, known := parseMeaning(text[at+1:])
-	if at < 1 || !known {
+	heading, meaning, _ := strings.CutLast(text, "=")
+	m, known := parseMeaning(meaning)
+	if heading == "" || !known {
 		return errors.New("use HEADING=MEANING, where the meaning is one of " + strings.Join(meaningNames[:], ", "))
 	}
-	if text[:at] != "*" || m != ignored { // unknown columns are left out anyway
-		o.mappings = append(slices.Clip(o.mappings), mapping{text[:at], m})
+	if heading != "*" || m != ignored { // unknown columns are left out anyway
+		o.mappings = append(slices.Clip(o.mappings), mapping{heading, m})
 	}
 	return nil
 }

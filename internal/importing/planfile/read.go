@@ -8,11 +8,10 @@
 package planfile
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/internal/importing/importer"

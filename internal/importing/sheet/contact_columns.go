@@ -23,14 +23,14 @@ type contactMapping struct {
 
 // parseContactMapping parses a value of --column, such as Teilnehmer=guestName. found is false for other meanings.
 func parseContactMapping(text string) (m contactMapping, found bool) {
-	at := strings.LastIndexByte(text, '=')
-	if at < 0 || input.Trim(text[:at]) == "" {
+	heading, typed, hasMeaning := strings.CutLast(text, "=")
+	if !hasMeaning || input.Trim(heading) == "" {
 		return m, false
 	}
 
 	for _, meaning := range []string{meaningName, meaningEmail} {
-		if foldName(text[at+1:]) == foldName(meaning) {
-			return contactMapping{newMapping(input.Trim(text[:at]), colIgnored), meaning}, true
+		if foldName(typed) == foldName(meaning) {
+			return contactMapping{newMapping(input.Trim(heading), colIgnored), meaning}, true
 		}
 	}
 	return m, false

@@ -24,14 +24,14 @@ func newMapping(heading string, c column) Mapping {
 
 // ParseMapping parses a value of --column, such as Artists=title or seats=ignore.
 func ParseMapping(text string) (Mapping, error) {
-	at := strings.LastIndexByte(text, '=')
-	if at < 0 || input.Trim(text[:at]) == "" {
+	heading, typed, hasMeaning := strings.CutLast(text, "=")
+	if !hasMeaning || input.Trim(heading) == "" {
 		return Mapping{}, fmt.Errorf("use HEADING=MEANING, such as 'Artists=title'; the meanings are %s", meanings())
 	}
 
-	m := newMapping(input.Trim(text[:at]), colIgnored)
-	found, known := knownMeaning(text[at+1:])
-	switch meaning := foldName(text[at+1:]); {
+	m := newMapping(input.Trim(heading), colIgnored)
+	found, known := knownMeaning(typed)
+	switch meaning := foldName(typed); {
 	case meaning == colIgnored.String():
 		m.column = colIgnored
 	case meaning == "id":

@@ -35,6 +35,7 @@ func Finish(root *cobra.Command, version string) {
 }
 
 func finish(command *cobra.Command) {
+	command.InitDefaultHelpFlag() // cobra would add it later, and the help would then show it with a value
 	command.Flags().VisitAll(tolerate)
 	command.PersistentFlags().VisitAll(tolerate)
 	Before(command, func() error {

@@ -64,7 +64,7 @@ func (v *value) Set(text string) error {
 	case "bool":
 		return v.setOr(truth(text), "use true or false")
 	case "int", "uint64":
-		return v.setOr(leadingZeros.ReplaceAllString(text, "$1"), "use a whole number, such as 1000")
+		return v.setWholeNumber(leadingZeros.ReplaceAllString(text, "$1"))
 	case "float64":
 		return v.setOr(text, "use a number, such as 2.5")
 	case "duration":
@@ -77,16 +77,20 @@ func (v *value) Set(text string) error {
 	return v.Value.Set(text)
 }
 
-// setOr sets the value, or returns advice in place of an error of strconv.
+// setOr sets the value, or returns advice in place of pflag's error.
 func (v *value) setOr(text, advice string) error {
-	err := v.Value.Set(text)
-	switch {
-	case errors.Is(err, strconv.ErrRange):
-		return strconv.ErrRange
-	case err != nil:
+	if v.Value.Set(text) != nil {
 		return errors.New(advice)
 	}
 	return nil
+}
+
+func (v *value) setWholeNumber(text string) error {
+	advice := "use a whole number, such as 1000"
+	if _, err := strconv.ParseInt(text, 0, 64); errors.Is(err, strconv.ErrRange) { // pflag's error doesn't tell
+		advice = strconv.ErrRange.Error()
+	}
+	return v.setOr(text, advice)
 }
 
 // truth translates yes, on, no and off into words that strconv.ParseBool accepts.

@@ -1,6 +1,7 @@
 package commandline
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -83,12 +84,15 @@ func TestValues(t *testing.T) {
 	}
 }
 
+// The one difference is that a switch is shown without a value.
 func TestHelpIsThatOfPlainFlags(t *testing.T) {
-	command := commandWithEveryKindOfFlag()
-	want := command.LocalFlags().FlagUsages()
+	plain, command := commandWithEveryKindOfFlag(), commandWithEveryKindOfFlag()
+	plain.InitDefaultHelpFlag()
+	want := strings.ReplaceAll(plain.LocalFlags().FlagUsages(), "[=true|false]", "")
 
 	Finish(command, "")
-	if got := command.LocalFlags().FlagUsages(); got != want {
+	command.InitDefaultHelpFlag() // as cobra does when it runs a command
+	if got := command.LocalFlags().FlagUsages(); !slices.Equal(strings.Fields(got), strings.Fields(want)) {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }

@@ -1,6 +1,7 @@
 package bugs
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"os"
@@ -14,7 +15,6 @@ import (
 	"dems/internal/stored/durable"
 	"dems/node/internal/seal"
 
-	"github.com/go-json-experiment/json"
 	"github.com/zeebo/xxh3"
 )
 

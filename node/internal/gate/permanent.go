@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -9,8 +10,6 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"dems/cluster"
 	"dems/internal/program/condition"

@@ -5,13 +5,12 @@ package rendered
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"fmt"
 	"hash/crc32"
 	"os"
 
 	"dems"
-
-	"github.com/go-json-experiment/json"
 )
 
 // File is the name of the cursor file. It is in the history's directory, because operators may delete the directory of

@@ -1,6 +1,7 @@
 package rollback
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"io/fs"
 	"os"
@@ -9,8 +10,6 @@ import (
 
 	"dems/internal/stored/durable"
 	"dems/node/internal/seal"
-
-	"github.com/go-json-experiment/json"
 )
 
 // NoteFile is the name of the file that holds a Note, in a data directory or in its replaced/ subdirectory.

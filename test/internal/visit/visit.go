@@ -5,10 +5,9 @@ package visit
 
 import (
 	_ "embed"
+	"encoding/json/v2"
 	"fmt"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 )
 
 // These placeholders stand for the parts of a recorded path or body that differ between visits.

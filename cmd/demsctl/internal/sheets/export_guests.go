@@ -2,10 +2,9 @@ package sheets
 
 import (
 	"context"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"strconv"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 	"dems/client"

@@ -2,10 +2,9 @@ package sheets
 
 import (
 	"context"
+	"encoding/json/v2"
 	"fmt"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/client"

@@ -2,11 +2,10 @@ package sheets
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"iter"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/client"

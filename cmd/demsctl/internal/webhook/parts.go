@@ -2,13 +2,12 @@ package webhook
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Split divides a JSON object into parts of at most size bytes, by distributing the elements of the lists in names. A

@@ -3,12 +3,12 @@ package acme
 import (
 	"context"
 	"crypto/x509"
+	"encoding/json/v2"
 	"errors"
 	"io"
 	"net/http"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	protocol "github.com/mholt/acmez/v3/acme"
 )
 

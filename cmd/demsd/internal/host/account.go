@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
+	"encoding/json/v2"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"dems/cmd/demsd/internal/acme"
 	"dems/internal/program/input"

@@ -2,6 +2,8 @@ package host
 
 import (
 	"context"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,9 +11,6 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"dems/cmd/demsd/internal/acme"
 	"dems/internal/program/input"

@@ -1,11 +1,10 @@
 package api
 
 import (
+	"encoding/json/v2"
 	"reflect"
 	"testing"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/test/draw"

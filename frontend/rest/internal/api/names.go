@@ -2,10 +2,9 @@ package api
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/internal/advice"

@@ -2,11 +2,11 @@ package api
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"reflect"
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"pgregory.net/rapid"
 
 	"dems"

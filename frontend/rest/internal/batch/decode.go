@@ -2,12 +2,11 @@ package batch
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 	"dems/frontend/rest/internal/api"

@@ -3,11 +3,10 @@ package imports
 import (
 	"bytes"
 	"context"
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/frontend"

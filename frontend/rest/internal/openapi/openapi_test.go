@@ -1,11 +1,10 @@
 package openapi
 
 import (
+	"encoding/json/v2"
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/internal/feature"

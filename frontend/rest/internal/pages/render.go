@@ -1,14 +1,13 @@
 package pages
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"strconv"
 
 	"dems"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
-
-	"github.com/go-json-experiment/json"
 )
 
 // newPage encodes reply, the nodes' result for browse. If expands is set, a seating plan includes a list of its seats.
