@@ -73,7 +73,8 @@ func ParseAddress(text string) (Address, error) {
 		return Address{}, malformed("The email address has a space, a misplaced dot or another invalid character before its @.")
 	}
 
-	ascii, err := domains.ToASCII(domain)
+	// Accounts are stored under the canonical form, so it must not change. Since Unicode 15.1, the library maps ẞ to ß.
+	ascii, err := domains.ToASCII(strings.ReplaceAll(domain, "ẞ", "ss"))
 	if err != nil || !utf8.ValidString(domain) || !isMailDomain(ascii) {
 		return Address{}, malformed("The email address must have a complete domain after its @, such as example.org.")
 	}

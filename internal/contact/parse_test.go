@@ -13,6 +13,7 @@ func TestCanonicalAddress(t *testing.T) {
 		" Ana.Roy+Tag@Example.ORG\u00a0\n": "ana.roy+tag@example.org",
 		"o'brien@BÜCHER.example":           "o'brien@xn--bcher-kva.example",
 		"ana@straße.example":               "ana@xn--strae-oqa.example",
+		"ana@STRAẞE.example":               "ana@strasse.example",  // as in 0.12.0
 		"\u212aim@example.org":             "\u212aim@example.org", // the Kelvin sign is not the K of Kim
 		"root@localhost":                   "root@localhost",
 	} {
