@@ -15,9 +15,10 @@ postgres=
 trap '[[ -z $follower ]] || kill $follower; [[ -z $server ]] || stop; [[ -z $postgres ]] || stop_postgres; rm -rf "$work"' EXIT
 
 table=$here/../internal/release/release.go
-export "$(grep -o 'GOTOOLCHAIN=go[0-9.]*' "$table")"
 level=$(sed -n "s/.*Commit: \"$commit\", Level: \([0-9]*\).*/\1/p" "$table")
 [[ -n $level ]] || { echo "$commit has no row in $table" >&2; exit 1; }
+GOTOOLCHAIN=go$(sed -n "s/.*Go: \"\(.*\)\", Commit: \"$commit\".*/\1/p" "$table")
+export GOTOOLCHAIN
 first_of_level=$(sed -n "s/.*Commit: \"\(.*\)\", Level: $level}.*/\1/p" "$table" | head -1)
 nodes=(n1 n2 n3)
 

@@ -27,6 +27,6 @@ func buildAgainst(t *testing.T, r release.Release, name string) string {
 	added := filepath.Join(source, "test", "added", name) // the same in every run, so that the build is cached
 	harness.MustSucceed(t, os.CopyFS(added, os.DirFS(filepath.Join("testdata", name))))
 	defer os.RemoveAll(added)
-	harness.BuildReleased(t, added, program, ".")
+	harness.BuildReleased(t, r, added, program, ".")
 	return program
 }

@@ -84,7 +84,7 @@ func recordLogs(t *testing.T, r release.Release, dir string) {
 		"func (m *Machine) ApplyConfiguration(index uint64, appended time.Time, members []cluster.Member) (Applied, error) {",
 		"m.record(recordedEntry{Index: index, Appended: appended, Members: members})")
 
-	harness.RunTool(t, fsm, "env", release.Toolchain, "RECORDED_LOGS="+recorded, "DEMS_RELIABILITY=", "GOGC=400",
+	harness.RunTool(t, fsm, "env", r.Toolchain(), "RECORDED_LOGS="+recorded, "DEMS_RELIABILITY=", "GOGC=400",
 		"go", "test", "-vet=off", "-count=1", "-run", recordedTests, "-skip", "InBulk")
 	copyDistinctLogs(t, recorded, dir)
 }

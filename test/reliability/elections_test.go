@@ -265,16 +265,20 @@ func strainedDemsd(t *testing.T) string {
 
 // demsdWithSwitch is like strainedDemsd, but the binary has the sweep's switch in function.
 func demsdWithSwitch(t *testing.T, function string) string {
-	source, build := ".", harness.BuildCached
+	source := "."
 	if *measureRelease {
-		source, build = harness.SharedSource(t, harness.LastRelease), harness.BuildReleased
+		source = harness.SharedSource(t, harness.LastRelease)
 	}
 
 	dir := t.TempDir()
 	overlay, _, err := instrument.Overlay(source, dir, func(name string) bool { return name == function })
 	harness.MustSucceed(t, err)
 	program := filepath.Join(dir, "demsd")
-	build(t, source, program, "-overlay", overlay, instrument.Program)
+	if *measureRelease {
+		harness.BuildReleased(t, harness.LastRelease, source, program, "-overlay", overlay, instrument.Program)
+	} else {
+		harness.BuildCached(t, source, program, "-overlay", overlay, instrument.Program)
+	}
 	return program
 }
 

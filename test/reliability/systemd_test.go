@@ -82,7 +82,7 @@ func TestUnderSystemd(t *testing.T) {
 func makePackages(t *testing.T) (dirs []string) {
 	for _, r := range []release.Release{release.Introducing(4), release.Introducing(5), release.Introducing(6), harness.LastRelease} {
 		source := harness.ReleasedSource(t, r)
-		harness.RunTool(t, source, "env", release.Toolchain, "make", "deb")
+		harness.RunTool(t, source, "env", r.Toolchain(), "make", "deb")
 		dirs = append(dirs, source)
 	}
 

@@ -32,9 +32,9 @@ func BuildCached(t *testing.T, source, program string, arguments ...string) {
 }
 
 // BuildReleased is BuildCached for the source of a release, which needs its own version of Go.
-func BuildReleased(t *testing.T, source, program string, arguments ...string) {
+func BuildReleased(t *testing.T, r release.Release, source, program string, arguments ...string) {
 	t.Helper()
-	MustSucceed(t, build(source, []string{release.Toolchain}, program, append([]string{"-trimpath"}, arguments...)...))
+	MustSucceed(t, build(source, []string{r.Toolchain()}, program, append([]string{"-trimpath"}, arguments...)...))
 }
 
 // build has go run copy the program, because go run caches what it links, and go build doesn't. Otherwise every suite

@@ -91,7 +91,8 @@ func ReleasedPrograms(t *testing.T, r release.Release) string {
 			names = append(names, "demsmirror")
 		}
 		for _, name := range names {
-			BuildReleased(t, SharedSource(t, r), filepath.Join(dir, name), "-ldflags", "-X main.version="+r.Version+ReleasedSuffix, "./cmd/"+name)
+			BuildReleased(t, r, SharedSource(t, r), filepath.Join(dir, name),
+				"-ldflags", "-X main.version="+r.Version+ReleasedSuffix, "./cmd/"+name)
 		}
 	})
 	return dir

@@ -6,29 +6,30 @@ package release
 // Release is a version that users may run.
 type Release struct {
 	Version string
+	Go      string // the version that it was made for
 	Commit  string // also the name of its folder in test/frozen/testdata
 	Level   int    // the highest that it knows
 }
 
 // All has the releases, oldest first. After adding a row, run test/frozen/regenerate.sh with its commit.
 var All = []Release{
-	{Version: "0.1.0", Commit: "fd23ef8", Level: 1},
-	{Version: "0.2.0", Commit: "924a789", Level: 2},
-	{Version: "0.3.0", Commit: "c7bf734b", Level: 3},
-	{Version: "0.4.0", Commit: "5f79c6c7", Level: 4},
-	{Version: "0.5.0", Commit: "3ab3963c", Level: 5},
-	{Version: "0.6.0", Commit: "1751a0a8", Level: 6},
-	{Version: "0.7.0", Commit: "9318ec91", Level: 7},
-	{Version: "0.8.0", Commit: "4d3531e7", Level: 7},
-	{Version: "0.9.0", Commit: "d863fd66", Level: 8},
-	{Version: "0.10.0", Commit: "18cdddf8", Level: 9},
-	{Version: "0.11.0", Commit: "a4e83483", Level: 10},
-	{Version: "0.12.0", Commit: "d5f25f79", Level: 10},
+	{Version: "0.1.0", Go: "1.26.8", Commit: "fd23ef8", Level: 1},
+	{Version: "0.2.0", Go: "1.26.8", Commit: "924a789", Level: 2},
+	{Version: "0.3.0", Go: "1.26.8", Commit: "c7bf734b", Level: 3},
+	{Version: "0.4.0", Go: "1.26.8", Commit: "5f79c6c7", Level: 4},
+	{Version: "0.5.0", Go: "1.26.8", Commit: "3ab3963c", Level: 5},
+	{Version: "0.6.0", Go: "1.26.8", Commit: "1751a0a8", Level: 6},
+	{Version: "0.7.0", Go: "1.26.8", Commit: "9318ec91", Level: 7},
+	{Version: "0.8.0", Go: "1.26.8", Commit: "4d3531e7", Level: 7},
+	{Version: "0.9.0", Go: "1.26.8", Commit: "d863fd66", Level: 8},
+	{Version: "0.10.0", Go: "1.26.8", Commit: "18cdddf8", Level: 9},
+	{Version: "0.11.0", Go: "1.26.8", Commit: "a4e83483", Level: 10},
+	{Version: "0.12.0", Go: "1.26.8", Commit: "d5f25f79", Level: 10},
 }
 
-// Toolchain is the environment variable that selects the version of Go for which the releases were made. The go command
-// downloads it as a module. Go 1.27 would miscompile their state machine, and hide differences between the two versions.
-const Toolchain = "GOTOOLCHAIN=go1.26.8"
+// Toolchain returns the environment variable that selects the release's version of Go, which the go command then downloads.
+// A later version would hide the differences between the two, and 1.27 miscompiles the state machine of 0.12.0.
+func (r Release) Toolchain() string { return "GOTOOLCHAIN=go" + r.Go }
 
 // HasMirror reports whether the release includes demsmirror, which came with level 8.
 func (r Release) HasMirror() bool { return r.Level >= 8 }
