@@ -219,7 +219,7 @@ func (r *seatRequest) findRoom(w *want, count *eventCount) dems.Code {
 	// Seats that the request frees count as room, so an exchange works at a full event.
 	e := w.event
 
-	// This comparison must decide at once. If its result is kept across a call, Go 1.27 on amd64 cuts count.more to 32 bits,
+	// Branch on this comparison immediately. If its result is kept across a call, Go 1.27 on amd64 cuts count.more to 32 bits,
 	// and loses its sign; see TestCompilerCutsNoOperand.
 	if count.more > int(e.free()) {
 		return dems.EventFull

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,11 +20,16 @@ import (
 //
 // The test builds the programs and their libraries with a compiler that reports each such place.
 func TestCompilerCutsNoOperand(t *testing.T) {
-	// The compiler reports the same version as the real one, so it must not share its cache.
-	build := []string{"GOOS=linux", "GOARCH=amd64", "CGO_ENABLED=0", "GOCACHE=" + t.TempDir(),
-		"go", "build", "-toolexec", watchfulCompiler(t)}
+	compiler := watchfulCompiler(t)
+	cache := t.TempDir() // that compiler reports the same version as the real one, so it must not share its cache
 	findings := func(packages string) string {
-		return harness.RunTool(t, "../..", "sh", append([]string{"-c", `env "$@" ` + packages + ` 2>&1`, "sh"}, build...)...)
+		build := exec.CommandContext(t.Context(), "go", "build", "-C", "../..", "-toolexec", compiler, packages)
+		build.Env = append(build.Environ(), "GOOS=linux", "GOARCH=amd64", "CGO_ENABLED=0", "GOCACHE="+cache)
+		output, err := build.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", build, err, output)
+		}
+		return string(output)
 	}
 
 	if !strings.Contains(findings("./test/reliability/testdata/cutoperand"), cutOperand) {
