@@ -19,7 +19,7 @@ import (
 )
 
 // nfpm writes the Debian packages. This version needs Go 1.27.4, which the go command downloads if it is older.
-const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2"
+const nfpm = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1"
 
 // undated is the time of the files of programs that were built without git.
 const undated = "2020-01-01T00:00:00Z"
