@@ -122,7 +122,7 @@ func TestWorkbooksThatExpandAreRefused(t *testing.T) {
 }
 
 func TestSmallFileMayNotUnpackToMuch(t *testing.T) {
-	blanks := strings.Repeat("<a/>"+strings.Repeat(" ", 1<<10), 9<<10)
+	blanks := strings.Repeat("<a/>"+strings.Repeat(" ", 64<<10), 9<<4) // 9 MiB, which pack far more than 200 times
 
 	expect(t, "small", reading(packed(t, blanks, nil, 0), "", testOptions()), "error: more than 200 times its size")
 	expect(t, "larger", reading(packed(t, blanks, nil, 64<<10), "", testOptions()), "")
