@@ -78,7 +78,11 @@ var (
 )
 
 // describeType leaves out the names of parameters, on which no caller depends.
-func describeType(typ types.Type) string { return parameterName.ReplaceAllString(typ.String(), "$1") }
+func describeType(typ types.Type) string {
+	// 0.12.0 names these types through a module in which, since Go 1.27, they are aliases of the standard library's.
+	text := strings.ReplaceAll(typ.String(), "github.com/go-json-experiment/json/jsontext.", "encoding/json/jsontext.")
+	return parameterName.ReplaceAllString(text, "$1")
+}
 
 func describeSignature(typ types.Type) string { return strings.TrimPrefix(describeType(typ), "func") }
 
