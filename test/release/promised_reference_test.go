@@ -38,7 +38,7 @@ func helpOf(t *testing.T, program string) func(command string) string {
 var (
 	commandsInHelp = regexp.MustCompile(`(?sm)^(?:Available Commands|Additional Commands|Commands for [^\n]+):\n(.*?)\n\n`)
 	// The groups of flagInHelp are a flag's shorthand, its name and the type of its value.
-	flagInHelp = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[\w-]+)(?:\[=true\|false\])?( \S+)?  `)
+	flagInHelp = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[\w-]+)( \S+)?  `)
 )
 
 // addCommand adds command, its own and its inherited flags, and its subcommands.

@@ -27,6 +27,7 @@ func Finish(root *cobra.Command, version string) {
 		setVersion(root, version)
 	}
 	root.SetFlagErrorFunc(explainFlag)
+	showSwitchesWithoutValues(root)
 	root.AddCommand(&cobra.Command{
 		Use: "version", Short: "Print the version", Example: "  " + root.Name() + " version",
 		RunE: printVersion,
@@ -35,7 +36,6 @@ func Finish(root *cobra.Command, version string) {
 }
 
 func finish(command *cobra.Command) {
-	command.InitDefaultHelpFlag() // cobra would add it later, and the help would then show it with a value
 	command.Flags().VisitAll(tolerate)
 	command.PersistentFlags().VisitAll(tolerate)
 	Before(command, func() error {
@@ -52,6 +52,16 @@ func finish(command *cobra.Command) {
 	for _, sub := range command.Commands() {
 		finish(sub)
 	}
+}
+
+// showSwitchesWithoutValues makes the help print --help instead of --help[=true|false]. pflag adds that suffix only to
+// flags that tolerate hasn't wrapped. Those are cobra's own, which don't exist until a command runs.
+func showSwitchesWithoutValues(root *cobra.Command) {
+	printUsage := root.UsageFunc()
+	root.SetUsageFunc(func(command *cobra.Command) error {
+		command.Flags().VisitAll(tolerate)
+		return printUsage(command)
+	})
 }
 
 // Group makes the help of root list the commands in names under "Commands for" and users.

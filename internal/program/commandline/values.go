@@ -64,9 +64,9 @@ func (v *value) Set(text string) error {
 	case "bool":
 		return v.setOr(truth(text), "use true or false")
 	case "int", "uint64":
-		return v.setWholeNumber(leadingZeros.ReplaceAllString(text, "$1"))
+		return v.setNumber(leadingZeros.ReplaceAllString(text, "$1"), "use a whole number, such as 1000")
 	case "float64":
-		return v.setOr(text, "use a number, such as 2.5")
+		return v.setNumber(text, "use a number, such as 2.5")
 	case "duration":
 		duration, err := parseDuration(text)
 		if err != nil {
@@ -85,9 +85,13 @@ func (v *value) setOr(text, advice string) error {
 	return nil
 }
 
-func (v *value) setWholeNumber(text string) error {
-	advice := "use a whole number, such as 1000"
-	if _, err := strconv.ParseInt(text, 0, 64); errors.Is(err, strconv.ErrRange) { // pflag's error doesn't tell
+// setNumber is like setOr, but says if the number is out of range, which pflag's error doesn't tell.
+func (v *value) setNumber(text, advice string) error {
+	_, err := strconv.ParseInt(text, 0, 64)
+	if v.Type() == "float64" {
+		_, err = strconv.ParseFloat(text, 64)
+	}
+	if errors.Is(err, strconv.ErrRange) {
 		advice = strconv.ErrRange.Error()
 	}
 	return v.setOr(text, advice)

@@ -1,7 +1,6 @@
 package commandline
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,15 +12,15 @@ func commandWithEveryKindOfFlag() *cobra.Command {
 	command := &cobra.Command{Use: "test"}
 
 	flags := command.Flags()
-	flags.String("text", "", "")
-	flags.Bool("switch", false, "")
-	flags.Int("count", 0, "")
-	flags.Float64("rate", 0, "")
-	flags.Duration("for", 0, "")
-	flags.StringSlice("list", []string{"default"}, "")
-	command.PersistentFlags().StringSlice("inherited", nil, "")
+	flags.String("text", "", "usage")
+	flags.Bool("switch", false, "usage")
+	flags.Int("count", 0, "usage")
+	flags.Float64("rate", 0, "usage")
+	flags.Duration("for", 0, "usage")
+	flags.StringSlice("list", []string{"default"}, "usage")
+	command.PersistentFlags().StringSlice("inherited", nil, "usage")
 
-	flags.String("key", "", "")
+	flags.String("key", "", "usage")
 	KeepQuotes(flags.Lookup("key"))
 	return command
 }
@@ -43,6 +42,7 @@ func TestValues(t *testing.T) {
 		{flag: "count", given: "1,000", refusal: "whole number"},
 		{flag: "count", given: "99999999999999999999", refusal: "out of range"},
 		{flag: "rate", given: "2,5", refusal: "such as 2.5"},
+		{flag: "rate", given: "1e999", refusal: "out of range"},
 		{flag: "for", given: "30d\r", want: "720h0m0s"},
 		{flag: "for", given: "1w 1.5 Days 30min", want: "204h30m0s"},
 		{flag: "for", given: "-1us", want: "-1µs"},
@@ -84,16 +84,47 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// The one difference is that a switch is shown without a value.
-func TestHelpIsThatOfPlainFlags(t *testing.T) {
-	plain, command := commandWithEveryKindOfFlag(), commandWithEveryKindOfFlag()
-	plain.InitDefaultHelpFlag()
-	want := strings.ReplaceAll(plain.LocalFlags().FlagUsages(), "[=true|false]", "")
-
+func helpOf(t *testing.T, arguments ...string) string {
+	t.Helper()
+	command := commandWithEveryKindOfFlag()
 	Finish(command, "")
-	command.InitDefaultHelpFlag() // as cobra does when it runs a command
-	if got := command.LocalFlags().FlagUsages(); !slices.Equal(strings.Fields(got), strings.Fields(want)) {
-		t.Errorf("got\n%swant\n%s", got, want)
+
+	var help strings.Builder
+	command.SetOut(&help)
+	command.SetArgs(arguments)
+	if err := command.Execute(); err != nil {
+		t.Fatal(err)
+	}
+	return help.String()
+}
+
+func TestHelpShowsTypesAndOnlyRealDefaults(t *testing.T) {
+	const want = `
+Flags:
+      --count int           usage
+      --for duration        usage
+  -h, --help                help for test
+      --inherited strings   usage
+      --key string          usage
+      --list strings        usage (default [default])
+      --rate float          usage
+      --switch              usage
+      --text string         usage
+
+`
+	if got := helpOf(t, "--help"); !strings.Contains(got, want) {
+		t.Errorf("got\n%s\nwant it to contain%s", got, want)
+	}
+}
+
+func TestHelpShowsCobrasSwitchesWithoutValues(t *testing.T) {
+	for _, arguments := range [][]string{{"completion", "bash", "--help"}, {"help", "completion", "bash"}} {
+		got := helpOf(t, arguments...)
+		for _, want := range []string{"--help  ", "--no-descriptions  "} {
+			if !strings.Contains(got, want) {
+				t.Errorf("%q printed\n%s\nwant it to contain %q", arguments, got, want)
+			}
+		}
 	}
 }
 

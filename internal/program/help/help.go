@@ -12,7 +12,7 @@ import (
 )
 
 // helpFlag matches the flag that every command has.
-var helpFlag = regexp.MustCompile(`\n +-h, --help\S* .*`)
+var helpFlag = regexp.MustCompile(`\n +-h, --help .*`)
 
 // commandsTitle matches the heading of a list of commands.
 var commandsTitle = regexp.MustCompile(`^(Available Commands|Additional Commands|Commands for .+):$`)
