@@ -223,10 +223,12 @@ func TestProgramsCanEmbedBodies(t *testing.T) {
 	for _, want := range []row{
 		{dems.BookingBody{Type: dems.Seminar}, "a"}, {dems.BookingBody{Type: dems.OwnType, TypeName: "play"}, "b"},
 	} {
-		var got row
-		text, _ := stdjson.Marshal(&want) // through a pointer, the body's methods are reached
-		if err := stdjson.Unmarshal(text, &got); err != nil || got != want {
-			t.Errorf("%s is read as %+v, %v", text, got, err)
+		for _, value := range []any{want, &want} { // only a pointer has the body's methods
+			var got row
+			text, _ := stdjson.Marshal(value)
+			if err := stdjson.Unmarshal(text, &got); err != nil || got != want {
+				t.Errorf("%T: %s is read as %+v, %v", value, text, got, err)
+			}
 		}
 	}
 }
