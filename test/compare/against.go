@@ -10,6 +10,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
+
+	"dems/test/internal/release"
 )
 
 // The figures of a version of DEMS.
@@ -80,7 +83,21 @@ func commitPrograms(ctx context.Context, s settings, dir string, stderr io.Write
 	if err := checkOut(ctx, s.against, source); err != nil {
 		return nil, err
 	}
-	return buildPrograms(ctx, s, source, filepath.Join(dir, "other"), stderr)
+	hash, err := exec.CommandContext(ctx, "git", "-C", source, "rev-parse", "HEAD").Output()
+	if err != nil {
+		return nil, fmt.Errorf("find the hash of %s: %w", s.against, err)
+	}
+	return buildPrograms(ctx, s, source, filepath.Join(dir, "other"), releaseEnvironment(string(hash)), stderr)
+}
+
+// releaseEnvironment returns the variables that build the commit hash as its users have it. They are nil unless it is a release.
+func releaseEnvironment(hash string) []string {
+	for _, r := range release.All {
+		if strings.HasPrefix(hash, r.Commit) {
+			return []string{r.Toolchain()}
+		}
+	}
+	return nil
 }
 
 // checkOut puts the files of a commit into a new folder.

@@ -41,11 +41,13 @@ func treePrograms(ctx context.Context, s settings, dir string, stderr io.Writer)
 	if s.bin != "" {
 		return builtPrograms(ctx, s, s.bin, stderr)
 	}
-	return buildPrograms(ctx, s, workingTree, filepath.Join(dir, "bin"), stderr)
+	return buildPrograms(ctx, s, workingTree, filepath.Join(dir, "bin"), nil, stderr)
 }
 
-// buildPrograms builds demsd and demsctl from a source tree into a folder.
-func buildPrograms(ctx context.Context, s settings, source, folder string, stderr io.Writer) (*programs, error) {
+// buildPrograms builds demsd and demsctl from a source tree into a folder. environment has additional variables for go build.
+func buildPrograms(
+	ctx context.Context, s settings, source, folder string, environment []string, stderr io.Writer,
+) (*programs, error) {
 	folder, err := filepath.Abs(folder)
 	if err != nil {
 		return nil, err
@@ -53,6 +55,7 @@ func buildPrograms(ctx context.Context, s settings, source, folder string, stder
 
 	build := exec.CommandContext(ctx, "go", "build", "-o", folder+string(filepath.Separator), "./cmd/...")
 	build.Dir, build.Stderr = source, stderr
+	build.Env = append(build.Environ(), environment...)
 	if err := build.Run(); err != nil {
 		return nil, fmt.Errorf("build DEMS: %w", err)
 	}
