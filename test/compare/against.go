@@ -90,7 +90,7 @@ func commitPrograms(ctx context.Context, s settings, dir string, stderr io.Write
 	return buildPrograms(ctx, s, source, filepath.Join(dir, "other"), releaseEnvironment(string(hash)), stderr)
 }
 
-// releaseEnvironment returns the variables that build the commit hash as its users have it. They are nil unless it is a release.
+// releaseEnvironment returns the variable that selects a release's version of Go, or nil if hash is not that of a release.
 func releaseEnvironment(hash string) []string {
 	for _, r := range release.All {
 		if strings.HasPrefix(hash, r.Commit) {

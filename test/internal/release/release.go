@@ -28,7 +28,7 @@ var All = []Release{
 }
 
 // Toolchain returns the environment variable that selects the release's version of Go, which the go command then downloads.
-// A later version would hide the differences between the two, and 1.27 miscompiles the state machine of 0.12.0.
+// Building every release with the current Go would hide differences between versions of Go, and 1.27 miscompiles 0.12.0.
 func (r Release) Toolchain() string { return "GOTOOLCHAIN=go" + r.Go }
 
 // HasMirror reports whether the release includes demsmirror, which came with level 8.
