@@ -26,11 +26,12 @@ const (
 	Level9 Level = 9 // doors work offline; one rule for the end of an event; a restore skips ticket numbers
 
 	Level10 Level = 10 // the results of reads stay out of the state
+	Level11 Level = 11 // removals, capacities, postponements and waiting lists keep what guests have
 
 	// Floor is the lowest level at which a cluster serves clients. The leader raises a cluster that is below it.
 	Floor Level = feature.Floor
 	// MaxLevel is the highest level that this binary supports.
-	MaxLevel = Level10
+	MaxLevel = Level11
 )
 
 // UpgradeStep is the advice for servers whose versions cannot run together, because the cluster is below Floor.

@@ -94,6 +94,27 @@ const (
 	Contacts
 	// Outbox means that the state has the unsent email, and that the fact of putOrder counts the former tickets.
 	Outbox
+	// TaggedFields means that commands and stored records can have a list of tagged fields.
+	TaggedFields
+	// GuardedRemovals means that a removal which doesn't say what happens to the bookings is rejected if rebooking would
+	// cancel a paid ticket, move a used one, or move the guests of an event with a custom ID that is over.
+	GuardedRemovals
+	// KeptCapacity means that a fixed capacity stays when an event gets a seating plan with more seats.
+	KeptCapacity
+	// MovingCloses means that the end of sales moves with the start of its event.
+	MovingCloses
+	// KeptTypes means that a ticket keeps its type when its item shrinks.
+	KeptTypes
+	// WaitingTypes means that a waiting-list entry stores a ticket type, and that a manager can set the type of any ticket.
+	WaitingTypes
+	// ExtendedOffers means that an offer can be extended while its email can't be sent.
+	ExtendedOffers
+	// WaitingListMail means that email about an event can go to its waiting list.
+	WaitingListMail
+	// ErasedWaits means that erasing an account ends its waiting-list entries and offers.
+	ErasedWaits
+	// CustomClosing means that a setting closes the sales of events with custom IDs when they are over.
+	CustomClosing
 )
 
 // levels has the first level of each feature.
@@ -108,12 +129,14 @@ var levels = [...]uint8{
 	ShowEnds: 8, OverLimit: 8, TicketSearch: 8, LooseSearch: 8,
 	OfflineDoors: 9, LateScans: 9, OneEnd: 9, SkippedNumbers: 9, VisitorNotices: 9,
 	ReadsOutsideState: 10, Contacts: 10, Outbox: 10,
+	TaggedFields: 11, GuardedRemovals: 11, KeptCapacity: 11, MovingCloses: 11, KeptTypes: 11, WaitingTypes: 11,
+	ExtendedOffers: 11, WaitingListMail: 11, ErasedWaits: 11, CustomClosing: 11,
 }
 
 // versions has the first version of DEMS that knows each level.
 var versions = [...]string{
 	1: "0.1.0", 2: "0.2.0", 3: "0.3.0", 4: "0.4.0", 5: "0.5.0", 6: "0.6.0", 7: "0.7.0", 8: "0.9.0", 9: "0.10.0",
-	10: "0.11.0",
+	10: "0.11.0", 11: "0.13.0",
 }
 
 // FirstVersion returns the first version of DEMS that knows a level, or "" if this program does not know the level.
