@@ -28,7 +28,7 @@ func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
 	}
 }
 
-// The marks below announce optional fields that were added in later feature levels (see markFields). Each is
+// The marks below announce optional fields that were added up to level 10 (see markFields and TaggedList). Each is
 // placed where a varint would otherwise begin. They are the numbers 0 to 3 as two-byte varints. Codec.Uint writes
 // and accepts only the shortest form of a number, so a mark cannot be mistaken for one.
 
