@@ -49,6 +49,10 @@ type ResultBody struct {
 
 	Archived *Archived `json:"archived,omitzero"` // removeEvent, previewRemoval: with the policy Archive
 	Version  uint64    `json:"version,omitzero"`  // listBookings; see Result
+
+	// SeatsOffSale is set if addEvent has assigned a seating plan and has kept a smaller fixed capacity. It is the number of
+	// seats by which the plan and the categories exceed that capacity.
+	SeatsOffSale uint32 `json:"seatsOffSale,omitzero"`
 }
 
 // PageBody is the JSON form of a page of events.
@@ -221,7 +225,10 @@ func (r *Result) captions() map[EventKey]Caption {
 func (r *Result) Body(op Op) ResultBody {
 	body := ResultBody{Outcome: r.Outcome}
 	switch op {
-	case AddEvent, GetEvent:
+	case AddEvent:
+		body.Event = r.Event.body()
+		body.SeatsOffSale = r.Count
+	case GetEvent:
 		body.Event = r.Event.body()
 	case ListBookings:
 		body.Event = r.Event.body()

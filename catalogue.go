@@ -17,6 +17,7 @@ type Catalogue struct {
 	Types    []NamedType // the built-in types, then the custom ones by name; if empty, only the built-in types
 	Zones    []CityZone  // for the cities that have a time zone, in the order of Cities
 	Settings Settings
+	Level    uint8 // the cluster's feature level; set only for clients that predict its results, such as the importer
 
 	// AnyType makes the Parse methods accept any well-formed type name. Clients use it to leave the decision to a front
 	// end.
@@ -50,6 +51,9 @@ type Settings struct {
 	// CloseWhenOver closes an event's sales automatically once the event is over. In an update, nil keeps the current
 	// value.
 	CloseWhenOver *bool `json:"closeWhenOver,omitzero"`
+	// CloseCustomWhenOver is like CloseWhenOver, but applies only to events with custom IDs. It is on by default, and exists
+	// from feature level 11 on. In an update, nil keeps the current value.
+	CloseCustomWhenOver *bool `json:"closeCustomWhenOver,omitzero"`
 	// CloseAtEnd closes an event's sales when it ends in its city's time zone, unless the event has its own Closes
 	// or the city has no zone. In an update, nil keeps the current value.
 	CloseAtEnd *bool `json:"closeAtEnd,omitzero"`
@@ -60,6 +64,16 @@ type Settings struct {
 
 // ClosesWhenOver reports whether CloseWhenOver is on.
 func (s Settings) ClosesWhenOver() bool { return s.CloseWhenOver != nil && *s.CloseWhenOver }
+
+// ClosesCustomWhenOver reports whether CloseCustomWhenOver is on.
+func (s Settings) ClosesCustomWhenOver() bool {
+	return s.CloseCustomWhenOver != nil && *s.CloseCustomWhenOver
+}
+
+// ClosesEventWhenOver reports whether a setting closes the sales of the event id once it is over.
+func (s Settings) ClosesEventWhenOver(id EventID) bool {
+	return s.ClosesWhenOver() || s.ClosesCustomWhenOver() && id.IsOwn()
+}
 
 // ClosesAtEnd reports whether CloseAtEnd is on.
 func (s Settings) ClosesAtEnd() bool { return s.CloseAtEnd != nil && *s.CloseAtEnd }

@@ -61,7 +61,9 @@ var descriptions = [opCount]Description{
 		Method:   "PUT",
 		Path:     "/v1/events/{eventType}/{eventID}",
 		Lookup:   GetEvent,
-		rules:    []Code{PreconditionFailed, UnknownPlan, UnknownCategory, PlaceInUse, UnknownPlace, CapacityBelowBooked},
+		rules: []Code{
+			PreconditionFailed, UnknownPlan, UnknownCategory, ClosesCannotMove, PlaceInUse, UnknownPlace, CapacityBelowBooked,
+		},
 	},
 	RemoveEvent: {
 		Name:       "removeEvent",

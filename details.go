@@ -413,6 +413,13 @@ func NewPatch(d Details, cleared ...Parameter) *Patch {
 	return new(patch)
 }
 
+// WithCloses returns a copy of p that also sets Closes.
+func (p Patch) WithCloses(closes time.Time) *Patch {
+	p.Details.Closes = closes
+	p.add(ParamCloses)
+	return &p
+}
+
 // laterBit returns the index in Patch.Later and the bit mask for p, which must be a detail after the first eight.
 func laterBit(p Parameter) (word int, bit uint64) {
 	index := int(p - field.LaterParameter)

@@ -90,6 +90,7 @@ const (
 	OutboxFull
 	EventFinished
 	AccountLimit
+	ClosesCannotMove
 	codeCount
 )
 
@@ -256,6 +257,9 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"The event has finished, so its guests get no more messages."},
 	AccountLimit: {"account_limit", "Daily limit reached",
 		"This account or email address has reached a daily limit. Try again later, or ask the organiser to book for you."},
+	ClosesCannotMove: {"closes_cannot_move", "Closing time cannot move",
+		"The end of sales (closes) moves with the event's start, but it would then be in the past or before opens, so nothing " +
+			"was changed. Set or clear closes in the same request."},
 }
 
 // Valid reports whether the code exists.

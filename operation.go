@@ -80,27 +80,33 @@ type BookingPolicy uint8
 
 // The policies.
 const (
-	Rebook         BookingPolicy = iota // move each booking to the next event of the same type in the city, or cancel it
-	CancelBookings                      // cancel all bookings
-	Refuse                              // reject the request if the event has bookings
-	Archive                             // delete the bookings; the event must be over
+	// RebookIfSafe is the policy of a request that specifies none. It is like Rebook, but fails with HasBookings if that
+	// would cancel a paid ticket. Unless the request has a target, it also fails if a ticket has been used, or if the event
+	// has a custom ID and is over. Below feature level 11, it is the same as Rebook.
+	RebookIfSafe   BookingPolicy = iota
+	CancelBookings               // cancel all bookings
+	Refuse                       // reject the request if the event has bookings
+	Archive                      // delete the bookings; the event must be over
+	Rebook                       // move each booking to the next event of the same type in the city, or cancel it
 	policyCount
 )
 
-var policyNames = [policyCount]string{"rebook", "cancel", "refuse", "archive"}
+var policyNames = [policyCount]string{"", "cancel", "refuse", "archive", "rebook"}
+
+// Rebooks reports whether the policy moves bookings to other events.
+func (p BookingPolicy) Rebooks() bool { return p == Rebook || p == RebookIfSafe }
 
 // Valid reports whether the policy exists.
 func (p BookingPolicy) Valid() bool { return p < policyCount }
 
-// String returns rebook, cancel, refuse or archive.
+// String returns rebook, cancel, refuse or archive, or "" for RebookIfSafe.
 func (p BookingPolicy) String() string { return NameOf(policyNames[:], p) }
 
 func (p BookingPolicy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// ParseBookingPolicy returns the policy with the given name. An empty name means Rebook.
+// ParseBookingPolicy returns the policy with the given name. An empty name means RebookIfSafe.
 func ParseBookingPolicy(name string) (BookingPolicy, bool) {
-	policy, known := Named[BookingPolicy](policyNames[:], name)
-	return policy, known || name == ""
+	return Named[BookingPolicy](policyNames[:], name)
 }
 
 // Command is an operation together with its parsed parameters. Copies of a Command share no mutable data.
@@ -249,7 +255,15 @@ func (c *Command) Level() uint8 {
 	if c.asksForTypes() {
 		level = max(level, feature.TicketTypes.Level())
 	}
+	if c.OmitsPolicy() {
+		level = max(level, feature.GuardedRemovals.Level())
+	}
 	return level
+}
+
+// OmitsPolicy reports whether the command is a removal, or a preview of one, with the policy RebookIfSafe.
+func (c *Command) OmitsPolicy() bool {
+	return c.Bookings == RebookIfSafe && c.Op.Parameters().Has(ParamBookings)
 }
 
 // asksForPlaces reports whether Places or Apart is set in the command or in one of its items.
@@ -294,6 +308,13 @@ func (c *Command) Advice(code Code) string {
 	case code == UnknownPlace && c.Op == AddEvent:
 		return "The blocked list contains a seat that is not in the event's seating plan, or its ranges overlap too much. " +
 			"Correct the list."
+	case code == HasBookings && c.OmitsPolicy() && c.hasTarget():
+		return "The target event cannot take all the paid tickets, so nothing was removed. Choose another target, or use " +
+			"bookings=rebook to cancel the tickets that do not fit."
+	case code == HasBookings && c.OmitsPolicy():
+		return "Nothing was removed, because that would cancel paid tickets, or because the event has used tickets or is over. " +
+			"Use bookings=cancel to call the event off, bookings=rebook to move the bookings that can be moved and cancel the " +
+			"others, or bookings=archive for a past event."
 	case code == PreconditionFailed && c.OrderID != "":
 		return "The order does not match the request's precondition, so nothing was changed. Read the order again."
 	case code == PreconditionFailed && c.Version != 0:

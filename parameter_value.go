@@ -234,7 +234,7 @@ func (c *Command) mayOmit(p Parameter) bool { return c.Op.description().Optional
 // canMoveTo reports whether To is a valid target for the bookings of the event that is being removed.
 func (c *Command) canMoveTo() bool {
 	isCursor := c.To.start != EventStart{}
-	return c.To.Valid() && !isCursor && c.To.ID.City == c.Event.ID.City && c.Bookings == Rebook
+	return c.To.Valid() && !isCursor && c.To.ID.City == c.Event.ID.City && c.Bookings.Rebooks()
 }
 
 // acceptsSource reports whether command.FromOrder is well formed, and differs from the order that command writes.

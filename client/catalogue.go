@@ -76,6 +76,11 @@ func (c *Client) PutCloseWhenOver(ctx context.Context, closes bool) (*SettingsVi
 	return c.putSettings(ctx, map[string]bool{"closeWhenOver": closes})
 }
 
+// PutCloseCustomWhenOver is like PutSettings, but changes only CloseCustomWhenOver.
+func (c *Client) PutCloseCustomWhenOver(ctx context.Context, closes bool) (*SettingsView, error) {
+	return c.putSettings(ctx, map[string]bool{"closeCustomWhenOver": closes})
+}
+
 // PutCloseAtEnd is like PutSettings, but changes only CloseAtEnd.
 func (c *Client) PutCloseAtEnd(ctx context.Context, closes bool) (*SettingsView, error) {
 	return c.putSettings(ctx, map[string]bool{"closeAtEnd": closes})
@@ -137,5 +142,7 @@ func (c *Client) Catalogue(ctx context.Context) (*dems.Catalogue, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &dems.Catalogue{Cities: registry.Cities, Zones: registry.Zones, Types: list.Types, Settings: view.Settings}, nil
+	return &dems.Catalogue{
+		Cities: registry.Cities, Zones: registry.Zones, Types: list.Types, Settings: view.Settings, Level: uint8(registry.Level),
+	}, nil
 }

@@ -29,7 +29,8 @@ func (c *Client) ArchiveEvent(ctx context.Context, event dems.EventKey, version 
 }
 
 // RemoveEventTo removes an event and moves its bookings to target, which must be in the same city. Bookings that target
-// cannot take are cancelled.
+// cannot take are cancelled. If the event is paid, the call fails with HasBookings instead. To cancel them anyway, pass
+// Do a command with To and the policy Rebook.
 func (c *Client) RemoveEventTo(ctx context.Context, event, target dems.EventKey) (*Result, error) {
 	return c.doWithTarget(ctx, dems.RemoveEvent, event, target)
 }

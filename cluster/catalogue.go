@@ -38,8 +38,17 @@ func cityZoneFields(c *Codec, zone *dems.CityZone) {
 
 // settingsFields encodes or decodes settings. The on/off settings were added in later feature levels, so each is
 // present only if it is not nil, and is then preceded by a mark, a byte sequence that announces it (see markFields).
-// The marks are named after other fields that use them too. The monthly limit always follows.
+// The marks are named after other fields that use them too. The settings from level 11 on are in a tagged list. The
+// monthly limit always follows.
 func settingsFields(c *Codec, settings *dems.Settings) {
+	const closeCustomWhenOverTag = 1
+
+	list := c.Tagged()
+	if list.Field(closeCustomWhenOverTag, settings.CloseCustomWhenOver != nil) {
+		c.Flag(pointee(c, &settings.CloseCustomWhenOver))
+	}
+	list.End()
+
 	if markFields(c, doorMark, settings.OfflineDoors != nil) {
 		c.Flag(pointee(c, &settings.OfflineDoors))
 	}

@@ -113,7 +113,7 @@ func (c *Change) Check() error {
 		return checkZone(c.City, c.Zone)
 	case PutSettings:
 		if c.KeepsLimit && !c.hasSwitch() {
-			return errors.New("a change of the settings names monthlyLimit, closeWhenOver, closeAtEnd or offlineDoors")
+			return errors.New("a change of the settings includes no setting")
 		}
 		return c.Settings.Validate()
 	}
@@ -122,11 +122,14 @@ func (c *Change) Check() error {
 
 // hasSwitch reports whether a PutSettings includes one of the on/off settings.
 func (c *Change) hasSwitch() bool {
-	return c.Settings.CloseWhenOver != nil || c.Settings.CloseAtEnd != nil || c.Settings.OfflineDoors != nil
+	return c.Settings != dems.Settings{MonthlyLimit: c.Settings.MonthlyLimit}
 }
 
 // Needs returns the feature level that a binary must support to apply the change.
 func (c *Change) Needs() Level {
+	if c.Kind == PutSettings && c.Settings.CloseCustomWhenOver != nil {
+		return Level(feature.CustomClosing.Level())
+	}
 	if c.Kind == PutSettings && c.Settings.OfflineDoors != nil {
 		return Level(feature.OfflineDoors.Level())
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"math"
+	"slices"
 
 	"dems"
 	"dems/internal/field"
@@ -65,8 +66,7 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	case *dems.EventKey:
 		c.Event(value)
 	case *dems.BookingPolicy:
-		Byte(c, value)
-		c.Check(value.Valid(), "unknown booking policy")
+		policyFields(c, value)
 	case *int:
 		Integer(c, value, encodingLimit(p))
 	case *uint32:
@@ -96,6 +96,21 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 		commandPlanFields(c, command, p)
 	default:
 		c.Check(false, "no encoding for the parameter "+p.String())
+	}
+}
+
+// storedPolicies lists the booking policies by their stored numbers. 0 has always meant Rebook, so it cannot stand for the
+// policy's zero value.
+var storedPolicies = []dems.BookingPolicy{dems.Rebook, dems.CancelBookings, dems.Refuse, dems.Archive, dems.RebookIfSafe}
+
+func policyFields(c *Codec, policy *dems.BookingPolicy) {
+	stored := uint8(slices.Index(storedPolicies, *policy)) // 255 for an unknown policy
+	Byte(c, &stored)
+
+	isKnown := int(stored) < len(storedPolicies)
+	c.Check(isKnown, "unknown booking policy")
+	if c.reading && isKnown {
+		*policy = storedPolicies[stored]
 	}
 }
 

@@ -188,7 +188,7 @@ func TestEntryRefusesWhatEncodersNeverWrite(t *testing.T) {
 		"key of 129 bytes":      {batch("\x01\x01\x01\x01", change(schedule, 8, append([]byte{0x81, 1}, bytes.Repeat([]byte("k"), 129)...)...)), "too large"},
 		"key beyond the end":    {batch("\x01\x01\x01\x01", change(schedule, 8, 100)), "truncated"},
 		"capacity 1000001":      {batch("\x01\x01\x01\x01", change(add, len(add)-1, 0xc1, 0x84, 0x3d)), "too large"},
-		"policy 4":              {batch("\x01\x01\x01\x01", change(remove, len(remove)-1, 4)), "policy"},
+		"policy 5":              {batch("\x01\x01\x01\x01", change(remove, len(remove)-1, 5)), "policy"},
 		"no ID":                 {batch("\x02\x00\x00\x00\x00\x00\x00\x00"), "valid ID"},
 		"path as ID":            {batch("\x02\x04../n\x00\x00\x00\x00\x00\x00"), "valid ID"},
 		"front end, session 0":  {batch("\x03\x02fe\x00\x00\x00\x00\x00\x00"), "without a session"},

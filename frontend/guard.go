@@ -50,7 +50,7 @@ func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
 	if !command.Op.Mutates() {
 		return g.reads.Read(ctx, command)
 	}
-	if err := g.level.Require(ctx, cluster.LevelOfCommand(&command)); err != nil {
+	if err := g.level.Admit(ctx, &command); err != nil {
 		return Reply{}, err
 	}
 

@@ -134,7 +134,7 @@ func (s *simulation) command(random *rand.Rand) dems.Command {
 	case 0, 1:
 		c.Op, c.Customer, c.Capacity = dems.AddEvent, dems.UserID{}, uint32(1+random.IntN(4))
 	case 2:
-		c.Op, c.Customer, c.Bookings = dems.RemoveEvent, dems.UserID{}, dems.BookingPolicy(random.IntN(3))
+		c.Op, c.Customer, c.Bookings = dems.RemoveEvent, dems.UserID{}, []dems.BookingPolicy{dems.Rebook, dems.CancelBookings, dems.Refuse}[random.IntN(3)]
 	case 3, 4:
 		c.Op = dems.BookEvent
 	case 5:

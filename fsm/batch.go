@@ -152,8 +152,11 @@ func (m *Machine) recordCommand(x *execution, position int, command *dems.Comman
 }
 
 // leaveOutOfHistory clears the code of a new ticket, which is secret, and the rows of a plan that was rejected, which
-// may be many. The result has been encoded by then.
+// may be many. The result has been encoded by then. A removal is recorded with the policy that it has carried out.
 func leaveOutOfHistory(f *cluster.Fact) {
+	if f.Command.OmitsPolicy() && f.Result.Code == dems.OK {
+		f.Command.Bookings = dems.Rebook
+	}
 	for i := range f.Result.Tickets {
 		f.Result.Tickets[i].Code = dems.TicketCode{}
 	}

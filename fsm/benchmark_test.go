@@ -346,7 +346,7 @@ func BenchmarkRemoval(b *testing.B) {
 		key := workloadEvent(w.cities, 0, 0, 0)
 		_, e := m.find(key)
 		bookings := e.booked()
-		index, data := w.entry([]dems.Command{{Op: dems.RemoveEvent, Time: workloadTime(0), Event: key,
+		index, data := w.entry([]dems.Command{{Op: dems.RemoveEvent, Bookings: dems.Rebook, Time: workloadTime(0), Event: key,
 			By: dems.UserID{City: key.ID.City, Role: dems.Manager}}})
 		b.StartTimer()
 		mustApply(b, m, index, data)

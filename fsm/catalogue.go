@@ -19,7 +19,7 @@ type catalogue struct {
 	types    []eventType     // the three built-in types, then the custom ones by name
 	zones    []dems.CityZone // by city; shared with snapshots, so never changed in place
 	settings dems.Settings
-	offsets  []cluster.ZoneOffsets // of the zones that closeAtEnd has needed; likewise never changed in place
+	offsets  []cluster.ZoneOffsets // of the zones that a rule has needed (see Zones); likewise never changed in place
 }
 
 // eventType is a type of the catalogue.
@@ -223,6 +223,7 @@ func (m *Machine) putSettings(change *cluster.Change) (done string) {
 	former := &m.catalogue
 	next := catalogue{settings: change.Settings}
 	next.settings.CloseWhenOver = cmp.Or(next.settings.CloseWhenOver, former.settings.CloseWhenOver)
+	next.settings.CloseCustomWhenOver = cmp.Or(next.settings.CloseCustomWhenOver, former.settings.CloseCustomWhenOver)
 	next.settings.CloseAtEnd = cmp.Or(next.settings.CloseAtEnd, former.settings.CloseAtEnd)
 	next.settings.OfflineDoors = cmp.Or(next.settings.OfflineDoors, former.settings.OfflineDoors)
 	if change.KeepsLimit {
@@ -245,7 +246,11 @@ func (m *Machine) putSettings(change *cluster.Change) (done string) {
 }
 
 // describeSettings returns a sentence for each setting.
-func (c *catalogue) describeSettings() [4]string {
+func (c *catalogue) describeSettings() [5]string {
+	custom := "Events with custom IDs stay on sale when they are over."
+	if c.settings.ClosesCustomWhenOver() {
+		custom = "Sales of events with custom IDs close when they are over."
+	}
 	atEnd := "Sales do not close when an event ends."
 	if c.settings.ClosesAtEnd() {
 		atEnd = "Sales close when an event ends."
@@ -254,7 +259,7 @@ func (c *catalogue) describeSettings() [4]string {
 	if c.settings.AllowsOfflineDoors() {
 		doors = "Doors work offline."
 	}
-	return [...]string{c.describeLimit(), c.describeClosing(), atEnd, doors}
+	return [...]string{c.describeLimit(), c.describeClosing(), atEnd, doors, custom}
 }
 
 func (c *catalogue) describeLimit() string {

@@ -22,6 +22,7 @@ type modelCatalogue struct {
 	closes       *bool             // the setting closeWhenOver; nil below level 7
 	closesAtEnd  *bool             // nil below level 8
 	offlineDoors *bool             // nil below level 9
+	closesCustom *bool             // the setting closeCustomWhenOver; nil below level 11
 }
 
 // newModelCatalogue returns the defaults of a new cluster. The model spells them out, to be independent of the machine.
@@ -48,6 +49,7 @@ func inTypeOrder(a, b string) int { return strings.Compare(typeOrder(a), typeOrd
 func (c *modelCatalogue) answer() dems.Catalogue {
 	answer := dems.Catalogue{Settings: dems.Settings{
 		MonthlyLimit: c.limit, CloseWhenOver: c.closes, CloseAtEnd: c.closesAtEnd, OfflineDoors: c.offlineDoors,
+		CloseCustomWhenOver: c.closesCustom,
 	}}
 	for _, name := range slices.SortedFunc(maps.Keys(c.labels), inTypeOrder) {
 		answer.Types = append(answer.Types, dems.NamedType{Name: name, Label: c.labels[name]})

@@ -129,7 +129,7 @@ func (c *comparison) malformOwn(command *dems.Command) {
 	switch {
 	case command.To != dems.EventKey{}:
 		command.To.ID.City = c.city()
-		command.Bookings = dems.BookingPolicy(c.random.IntN(3))
+		command.Bookings = c.anyPolicy()
 	case command.Event.ID.IsOwn():
 		command.Event.ID.Name = c.anyWord("Hamlet", "a:b", "a/b")
 	case command.By.IsOwn():
@@ -174,7 +174,7 @@ func (c *comparison) level3Commands() []dems.Command {
 		{Op: dems.AddEvent, By: manager, Event: event.WithID(dems.EventID{City: event.ID.City, Name: "a"}), Capacity: 1},
 		{Op: dems.AddEvent, By: manager, Event: event, Patch: dems.NewPatch(dems.Details{EndDate: days[2]})},
 		{Op: dems.BookEvent, By: manager, Customer: visitors[0], Event: event},
-		{Op: dems.RemoveEvent, By: manager, Event: event, To: key("seminar", "TORA100519")},
+		{Op: dems.RemoveEvent, By: manager, Event: event, Bookings: dems.Rebook, To: key("seminar", "TORA100519")},
 	})
 }
 

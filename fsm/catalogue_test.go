@@ -149,6 +149,7 @@ func TestCatalogueNeedsLevel3(t *testing.T) {
 	}
 
 	schedule, preview := commandBy(dems.GetBookingSchedule, "TORC:1", show), commandBy(dems.PreviewRemoval, "TORM0001", show)
+	preview.Bookings = dems.Rebook
 	h.query(dems.UpgradeRequired, schedule)
 	catalogue, version := h.readCatalogue()
 	// The defaults: three built-in types, no zones, a monthly limit of 3, and version 0.

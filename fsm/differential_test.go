@@ -70,6 +70,8 @@ func (c *comparison) checkCoverage() {
 
 // comparison is two machines and the model that are given the same commands.
 type comparison struct {
+	closes map[dems.EventKey]time.Time // the end of sales after each event's last addEvent
+
 	longReads
 	t      *testing.T
 	random *rand.Rand
@@ -255,6 +257,10 @@ func (c *comparison) step() {
 // propose applies commands as one batch, and checks its results, its history, the versions of reads and the city logs.
 func (c *comparison) propose(commands []dems.Command) Applied {
 	c.t.Helper()
+	for i := range commands {
+		commands[i] = admitted(c.first, commands[i])
+	}
+
 	c.batch++
 	batch := cluster.Batch{Session: testSession, Number: c.batch, Commands: commands}
 	applied := c.apply(&cluster.Entry{Kind: cluster.BatchEntry, Batch: batch, Time: c.stampOf(&batch)})
@@ -344,9 +350,9 @@ func (c *comparison) compareQueries() {
 				query.Event = dems.EventKey{ID: query.Event.ID}
 			}
 		case 3:
-			query = dems.Command{Op: dems.PreviewRemoval, Event: c.event(), Bookings: dems.BookingPolicy(c.random.IntN(3))}
+			query = dems.Command{Op: dems.PreviewRemoval, Event: c.event(), Bookings: c.anyPolicy()}
 			query.By = c.managerOf(query.Event)
-			if c.drawsOwn && query.Bookings == dems.Rebook {
+			if c.drawsOwn && query.Bookings.Rebooks() {
 				query = c.removal(dems.PreviewRemoval, query.Event)
 			}
 		case 0:
@@ -365,6 +371,7 @@ func (c *comparison) compareQueries() {
 // compareQuery compares the answers of both machines with the model's, and checks their version.
 func (c *comparison) compareQuery(query dems.Command) {
 	c.t.Helper()
+	query = admitted(c.first, query)
 	answer := c.first.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query})
 	other := c.second.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query})
 	if !reflect.DeepEqual(answer, other) {

@@ -45,7 +45,7 @@ func (s *state) closingOf(e *event, rule ending.Rule) (closing time.Time) {
 		closing = time.Unix(end*60, 0).UTC()
 	}
 
-	if over := rule.OverAt(e.key.ID, e.shown()); settings.ClosesWhenOver() && (closing.IsZero() || over.Before(closing)) {
+	if over := rule.OverAt(e.key.ID, e.shown()); settings.ClosesEventWhenOver(e.key.ID) && (closing.IsZero() || over.Before(closing)) {
 		return over
 	}
 	return closing

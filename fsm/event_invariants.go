@@ -193,7 +193,8 @@ func (m *Machine) checkCatalogue() error {
 
 	fitsLevel := (c.settings.CloseWhenOver != nil) == feature.Has(m.Level(), feature.Seasons) &&
 		(c.settings.CloseAtEnd != nil) == feature.Has(m.Level(), feature.ShowEnds) &&
-		(c.settings.OfflineDoors != nil) == feature.Has(m.Level(), feature.OfflineDoors)
+		(c.settings.OfflineDoors != nil) == feature.Has(m.Level(), feature.OfflineDoors) &&
+		(c.settings.CloseCustomWhenOver != nil) == feature.Has(m.Level(), feature.CustomClosing)
 	if c.settings.Validate() != nil || !fitsLevel {
 		return broken("the settings are impossible")
 	}

@@ -56,6 +56,7 @@ type pendingFact struct {
 	regrouped     []dems.Regrouped  // parties that a new seating plan has split or joined
 	before        *dems.Details     // the previous dates, times and venue of a rescheduled event
 	holders       []dems.UserID     // the customers who have seats of that event
+	patch         *dems.Patch       // what an addEvent has changed, if that is more than its command says
 	formerTickets uint32            // of the order that a putOrder has updated
 	dropsDrawing  bool              // a putPlan has removed the plan's drawing, explicitly or because it no longer fits
 }
@@ -70,6 +71,9 @@ func (p *pendingFact) copyTo(f *cluster.Fact) {
 	f.Holders = p.holders
 	f.FormerTickets = p.formerTickets
 
+	if p.patch != nil {
+		f.Command.Patch = p.patch
+	}
 	if p.dropsDrawing {
 		// Consumers of the change feed must learn that the drawing is gone, so the fact shows a command that removes it
 		// explicitly. The plan is copied because it still belongs to the real command.

@@ -100,12 +100,16 @@ func (c *comparison) applyRaise(level cluster.Level) {
 	if c.model.has(feature.OfflineDoors) && c.model.catalogue.offlineDoors == nil {
 		c.model.catalogue.offlineDoors = new(false)
 	}
+	if c.model.has(feature.CustomClosing) && c.model.catalogue.closesCustom == nil {
+		c.model.catalogue.closesCustom = new(true)
+	}
 }
 
 // leaveLevel1 applies the first raise, and starts to check the history, which begins there.
 func (c *comparison) leaveLevel1(level cluster.Level) {
 	c.applyRaise(level)
 	c.confirmed, c.happened = testTime, map[string]int{}
+	c.closes = map[dems.EventKey]time.Time{}
 	c.feedConsumer, c.historyModel = newFeedConsumer(c.t, c.first.Picture()), newHistoryModel(c.t, c.first)
 	c.compareExport()
 }
@@ -139,6 +143,12 @@ func (c *comparison) expectFact(position int, command *dems.Command, result dems
 		}
 		if command.Plan != nil && result.Code != dems.OK {
 			fact.Command.Plan.Rows, fact.Command.Plan.Drawing = nil, nil // the history doesn't keep a rejected plan
+		}
+		if result.Code == dems.OK && command.OmitsPolicy() {
+			fact.Command.Bookings = dems.Rebook
+		}
+		if result.Code == dems.OK && command.Op == dems.AddEvent {
+			c.expectMovedCloses(&fact)
 		}
 		fact.Captioned = c.model.has(feature.Catalogue) && command.Op == dems.RemoveEvent && result.Code == dems.OK
 		c.expect(fact)
@@ -323,7 +333,7 @@ func (c *comparison) compareVersions() {
 		by := dems.UserID{City: event.ID.City, Role: dems.Manager}
 		for _, query := range []dems.Command{
 			{Op: dems.GetBookingSchedule, By: by, Customer: c.customer()},
-			{Op: dems.PreviewRemoval, By: by, Event: event},
+			{Op: dems.PreviewRemoval, By: by, Event: event, Bookings: dems.Rebook},
 			{Op: dems.ListWaitlist, By: by, Event: event, Limit: 2}, {Op: dems.GetEvent, By: by, Event: event},
 		} {
 			c.watched[query] = version{}

@@ -41,6 +41,9 @@ func nameOfKey(user dems.UserID, key string) keyName {
 func (m *Machine) fingerprintOf(command *dems.Command) uint64 {
 	request := *command
 	request.Time, request.Key = time.Time{}, ""
+	if request.OmitsPolicy() {
+		request.Bookings = dems.Rebook // as a front end has sent the first attempt, if that was before the raise
+	}
 
 	c := m.writerOf(m.buffers.encoded[:0])
 	cluster.CommandFields(c, &request)

@@ -112,6 +112,7 @@ func TestFrozenReadsOutlastACancellation(t *testing.T) {
 
 		query := cluster.Query{Kind: cluster.OperationQuery, Command: dems.Command{
 			Op: op, By: user(testManager), Customer: s.user("bob"), Event: s.item("a").Event, Limit: dems.MaxPage,
+			Bookings: dems.Rebook,
 		}}
 		want := resultOf(t, s.machine.Query(&query))
 		frozen := s.machine.Freeze([]cluster.Query{query})
@@ -133,7 +134,7 @@ func TestBriefQueriesAreDeclinedByTheirCost(t *testing.T) {
 		{Op: dems.ListEventAvailability, By: manager, Event: dems.EventKey{Type: dems.Seminar}},
 		{Op: dems.ListBookings, By: manager, Event: hall, Limit: dems.MaxPage},
 		{Op: dems.ListWaitlist, By: manager, Event: hall, Limit: dems.MaxPage},
-		{Op: dems.PreviewRemoval, By: manager, Event: hall},
+		{Op: dems.PreviewRemoval, By: manager, Event: hall, Bookings: dems.Rebook},
 	}
 	const notDeclined cluster.Decline = 0
 	expect := func(want cluster.Decline) {

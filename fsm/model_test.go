@@ -74,6 +74,9 @@ func (m *modelMachine) apply(index uint64, command dems.Command) dems.Result {
 
 	request := command
 	request.Key, request.Time = "", time.Time{}
+	if request.Bookings == dems.RebookIfSafe { // a retry may be sent after a raise
+		request.Bookings = dems.Rebook
+	}
 	if request.Op != dems.SwapEvent { // malform can set OldEvent, but only a swap encodes it
 		request.OldEvent = dems.EventKey{}
 	}

@@ -151,7 +151,7 @@ func (c *comparison) movedEvening() []dems.Command {
 	}
 
 	for _, name := range evenings {
-		commands = append(commands, dems.Command{Op: dems.RemoveEvent, By: user(testManager), Event: s.item(name).Event})
+		commands = append(commands, s.removal(name, dems.Rebook))
 	}
 	return c.timed(commands)
 }

@@ -138,7 +138,7 @@ func (c *comparison) operation() dems.Command {
 	case roll < 24:
 		command.Op = dems.RemoveEvent
 		command.Customer = dems.UserID{}
-		command.Bookings = dems.BookingPolicy(c.random.IntN(3))
+		command.Bookings = c.anyPolicy()
 		command.By = c.managerOf(command.Event)
 	case roll < 65:
 		command.Op = dems.BookEvent

@@ -128,7 +128,7 @@ func recorded(command *dems.Command) dems.Command {
 		clean.Capacity = 0
 	}
 	if command.Op != dems.RemoveEvent {
-		clean.Bookings = dems.Rebook // the zero value
+		clean.Bookings = dems.RebookIfSafe // the zero value
 	}
 	switch command.Op {
 	case dems.GetBookingSchedule:

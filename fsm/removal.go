@@ -183,6 +183,9 @@ func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *
 		// A cart that has ended for one customer may have left room for others whose turn had passed.
 		m.chooseTargets(plan.booked, plan.moves, targets)
 	}
+	if command.OmitsPolicy() && m.needsPolicy(command, removed, &plan) {
+		return removal{}, dems.HasBookings
+	}
 	plan.held = append(plan.held, targets.carts...)
 	plan.choosePlaces(m.hasPartySeating())
 
@@ -200,6 +203,22 @@ func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *
 		result.Captions = captionsOf(targets.taken)
 	}
 	return plan, dems.OK
+}
+
+// needsPolicy reports whether plan does something that a manager must ask for explicitly, because it can't be undone.
+func (s *state) needsPolicy(command *dems.Command, removed *event, plan *removal) bool {
+	isCancelled := func(to move) bool { return to.target == nil }
+	if removed.isPaid() && slices.ContainsFunc(plan.moves, isCancelled) {
+		return true
+	}
+	if command.To != (dems.EventKey{}) { // the manager has said where the tickets are to admit
+		return false
+	}
+
+	// Tickets of a show that has taken place would admit to the next one, or be refunded. A short ID is exempt from the
+	// test of its date, because such an event also sells after that date.
+	isPast := removed.key.ID.IsOwn() && s.isOver(removed)
+	return removed.checkIns.Len() > 0 || isPast && removed.booked() > 0
 }
 
 // previewArchive is previewRemoval for an event that is over, and whose seats are simply forgotten. Its result names no

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"cmp"
+
 	"dems"
 	"dems/internal/feature"
 )
@@ -108,11 +110,13 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 
 	next := former.with(command)
 	plan, code := m.planFor(command, former, &next)
-	if code == dems.OK {
-		m.resolveCapacity(command, former, plan, &next)
-		code = next.check(command.Event.ID)
-	}
 	if code != dems.OK {
+		return code
+	}
+
+	offSale := m.resolveCapacity(command, former, plan, &next)
+	patch, code := m.moveCloses(command, former, &next)
+	if code = cmp.Or(code, next.check(command.Event.ID)); code != dems.OK {
 		return code
 	}
 
@@ -151,7 +155,9 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 
 	m.regroup(e, regrouped)
 	m.updateWaitlist(e)
+	m.pending.patch = patch
 	result.Event = e.view()
+	result.Count = offSale
 	return dems.OK
 }
 

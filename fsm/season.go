@@ -23,14 +23,28 @@ func (t confirmedTime) firstDayNotOver() dayNumber {
 
 func (s *state) isOver(e *event) bool { return e.lastDay(s.endRule()) < s.now.firstDayNotOver() }
 
-// isClosedBySetting reports whether closeWhenOver or closeAtEnd has ended the sales of e.
+// isClosedBySetting reports whether closeWhenOver, closeCustomWhenOver or closeAtEnd has ended the sales of e.
 func (s *state) isClosedBySetting(e *event) bool {
-	return s.catalogue.settings.ClosesWhenOver() && s.isOver(e) || s.isClosedAtEnd(e)
+	return s.catalogue.settings.ClosesEventWhenOver(e.key.ID) && s.isOver(e) || s.isClosedAtEnd(e)
 }
 
 // closesBySetting reports whether isClosedBySetting can hold for any event.
-func (c *catalogue) closesBySetting() bool {
-	return c.settings.ClosesWhenOver() || c.settings.ClosesAtEnd()
+func (s *state) closesBySetting() bool {
+	settings := &s.catalogue.settings
+	return settings.ClosesWhenOver() || settings.ClosesAtEnd() || settings.ClosesCustomWhenOver() && s.hasCustomEvents()
+}
+
+// hasCustomEvents reports whether any event has a custom ID. Without one, the default settings need no time, so the
+// cluster sells whatever its clocks show.
+func (s *state) hasCustomEvents() bool {
+	for i := range s.states {
+		for _, index := range s.states[i].eventIndexes {
+			if index.counts[allList(true).kind()] > 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // isOnSale reports whether e is inside its sales window, and no setting has closed its sales.
@@ -60,7 +74,7 @@ func (s *state) awaitsTime(last confirmedTime) bool {
 // resumedWaitlists returns the events whose lists were paused at the time before, and can be served now. It visits
 // every event, but only after a change of the catalogue or a correction of the clocks.
 func (m *Machine) resumedWaitlists(before confirmedTime) (events []*event) {
-	wentBack := m.now.atLeast < before.atLeast && m.catalogue.closesBySetting()
+	wentBack := m.now.atLeast < before.atLeast && m.closesBySetting()
 	if !wentBack && !m.awaitsTime(before) {
 		return nil
 	}
@@ -94,5 +108,5 @@ func (m *Machine) IsOutdated(now cluster.Time) bool {
 // time.
 func (m *Machine) needsDay() bool {
 	isFirst := m.events.Len() == 0 && feature.Has(m.Level(), feature.Seasons)
-	return isFirst || m.catalogue.closesBySetting()
+	return isFirst || m.closesBySetting()
 }

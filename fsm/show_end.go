@@ -62,12 +62,18 @@ func (s *state) isClosedAtEnd(e *event) bool {
 
 // endOf returns the moment at which e ends under rule, if its city has a time zone.
 func (c *catalogue) endOf(e *event, rule ending.Rule) (end int64, hasZone bool) {
+	offsets, hasZone := c.offsetsIn(e.key.ID.City)
+	return offsets.MomentOf(e.localEnd(rule)), hasZone
+}
+
+// offsetsIn returns the offsets of the time zone of city, if it has one.
+func (c *catalogue) offsetsIn(city dems.City) (offsets cluster.ZoneOffsets, hasZone bool) {
 	for _, zone := range c.zones {
-		if zone.City == e.key.ID.City {
-			return c.offsetsOf(zone.Zone).MomentOf(e.localEnd(rule)), true
+		if zone.City == city {
+			return c.offsetsOf(zone.Zone), true
 		}
 	}
-	return 0, false
+	return cluster.ZoneOffsets{}, false
 }
 
 // offsetsOf returns the offsets of a zone. They have no periods until a majority of the voters has confirmed some.
@@ -80,10 +86,11 @@ func (c *catalogue) offsetsOf(zone string) cluster.ZoneOffsets {
 	return cluster.ZoneOffsets{}
 }
 
-// Zones returns the time zones of the cities, the offsets that the state has, and whether closeAtEnd needs them. The
-// caller must not change them.
-func (s *state) Zones() (zones []dems.CityZone, offsets []cluster.ZoneOffsets, areNeeded bool) {
-	return s.catalogue.zones, s.catalogue.offsets, s.catalogue.settings.ClosesAtEnd()
+// Zones returns the time zones of the cities, the offsets that the state has, and whether a rule needs them: closeAtEnd, or
+// moveCloses for an event with a sales window. The caller must not change them.
+func (m *Machine) Zones() (zones []dems.CityZone, offsets []cluster.ZoneOffsets, areNeeded bool) {
+	mayMoveCloses := m.timers.edges.Len() > 0 && feature.Has(m.Level(), feature.MovingCloses)
+	return m.catalogue.zones, m.catalogue.offsets, m.catalogue.settings.ClosesAtEnd() || mayMoveCloses
 }
 
 // showEnd is the local time at which an event ends. Only events without a closing time of their own have one. Being

@@ -90,7 +90,7 @@ func (s *state) targetsOf(command *dems.Command, removed *event, held []seatGrou
 		}
 		t.add(named)
 
-	case command.Bookings != dems.Rebook:
+	case !command.Bookings.Rebooks():
 		// Nothing is to move, so there are no targets.
 
 	case isUntitled && t.keepsTickets():

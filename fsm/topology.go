@@ -190,6 +190,9 @@ func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 	if feature.Begins(from, to, feature.OneEnd) {
 		m.switchEndRule(ending.RuleAt(to))
 	}
+	if feature.Begins(from, to, feature.CustomClosing) {
+		m.changeCatalogue(func(c *catalogue) { c.settings.CloseCustomWhenOver = new(true) })
+	}
 }
 
 // dropLacking makes a restored cluster forget the parts of its history that were missing from its backup.

@@ -78,7 +78,7 @@ func (s *transcript) shorthandCommand(words []string) dems.Command {
 	if err != nil {
 		s.t.Fatalf("%s: %v", words, err)
 	}
-	return command
+	return admitted(s.machine, command)
 }
 
 func (s *transcript) parameter(name string) dems.Parameter {
@@ -129,6 +129,7 @@ func (s *transcript) answerText(r dems.Result) string {
 		say(true, strings.TrimSpace(fmt.Sprint(event.Available, " of ", event.Capacity, " available ", event.Categories)))
 	}
 	say(r.Event.CapacityFollows, "follows")
+	say(r.Outcome == dems.Updated && r.Count > 0, r.Count, " off sale")
 	say(r.FormerPlaces != "", "from ", r.FormerPlaces)
 	say(r.Party.Seats > 0, s.partyText(r.Booking, r.Party))
 	say(r.Party.Seats == 0 && r.Party.Places != "", r.Party.Places)

@@ -158,7 +158,7 @@ func (s *transcript) operate(words []string) {
 		s.print("not sent: %s", dems.CodeOf(err))
 		return
 	}
-	result := s.do(command)[0]
+	result := s.do(admitted(s.machine, command))[0]
 	for _, record := range s.last.Records {
 		line := strings.TrimSuffix(string(record.Line), "\n")
 		s.logs[record.City] = append(s.logs[record.City], fmt.Sprintf("%d %s", record.Number, line))
@@ -172,7 +172,7 @@ func (s *transcript) ask(words []string) {
 		s.print("not sent: %s", dems.CodeOf(err))
 		return
 	}
-	answer := s.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: command})
+	answer := s.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: admitted(s.machine, command)})
 	results, err := cluster.DecodeResults(answer.Result)
 	if err != nil {
 		s.t.Fatal(err)

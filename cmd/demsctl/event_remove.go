@@ -32,6 +32,10 @@ bookings to an event of your choice instead, pass --to.
 Any booking that cannot be moved is cancelled. Use --dry-run first to see which event each booking
 would move to. Moved tickets keep their numbers and codes.
 
+You must pass --bookings if a paid ticket would be cancelled. Without --to, you also must if a
+ticket has been used, or if the event has a custom ID and is over. Otherwise, the command fails
+with has_bookings and changes nothing (from feature level 11 on).
+
 A removal cannot be undone. In a terminal, the command therefore shows how many tickets it will
 cancel or move, and waits 10 seconds so that you can stop it with Ctrl-C. If any tickets have
 already been used, it asks for confirmation instead of waiting.
@@ -42,7 +46,7 @@ not save its guest list. In a terminal, the command therefore asks for confirmat
 tickets.`
 
 	flags := command.Flags()
-	flags.String("bookings", "rebook",
+	flags.String("bookings", "",
 		"what to do with the bookings: rebook, cancel, refuse (keep the event if it has bookings) or archive "+
 			"(only if the event is over)")
 	flags.String("to", "",
@@ -64,9 +68,9 @@ func readRemoval(c *dems.Command, flags *pflag.FlagSet) (err error) {
 		c.Op, c.Key = dems.PreviewRemoval, "" // the key stays unused, for the removal itself
 	}
 
-	bookings, _ := given(flags, "bookings")
+	bookings, isGiven := given(flags, "bookings")
 	policy, known := dems.ParseBookingPolicy(bookings)
-	if !known || bookings == "" {
+	if !known || isGiven && bookings == "" {
 		return fmt.Errorf("--bookings %q: use rebook, cancel or refuse, or archive if the event is over", bookings)
 	}
 	c.Bookings = policy
@@ -93,7 +97,7 @@ func readTarget(c *dems.Command, text string) (err error) {
 		return err
 	case c.To.ID == dems.EventID{}:
 		return cli.LacksID(c.To, text)
-	case c.Bookings != dems.Rebook:
+	case !c.Bookings.Rebooks():
 		return fmt.Errorf("--to moves the bookings, so it cannot be combined with --bookings %s", c.Bookings)
 	case c.To.ID.City != c.Event.ID.City:
 		return fmt.Errorf("--to %s: bookings cannot move to another city, "+

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -22,8 +21,7 @@ const removalDelay = 10 * time.Second
 // if the removal should be sent.
 func confirmRemoval(p *cli.Program, command *cobra.Command, api *client.Client, asked *dems.Command) error {
 	yes, _ := command.Flags().GetBool("yes")
-	touchesTickets := asked.Op == dems.RemoveEvent &&
-		(asked.Bookings == dems.Rebook || asked.Bookings == dems.CancelBookings || asked.Bookings == dems.Archive)
+	touchesTickets := asked.Op == dems.RemoveEvent && asked.Bookings != dems.Refuse
 	if !touchesTickets || yes || !cli.IsTerminal(p.Stdin) {
 		return nil
 	}
@@ -45,7 +43,12 @@ func confirmRemoval(p *cli.Program, command *cobra.Command, api *client.Client, 
 	}
 
 	event := &found.Event
-	p.Note(fmt.Sprintf("removing %s will %s.", identifyEvent(event), previewRemoval(ctx, api, *asked, event)))
+	preview, err := api.Do(ctx, dems.Command{Op: dems.PreviewRemoval, Event: asked.Event, Bookings: asked.Bookings, To: asked.To})
+	if errors.Is(err, dems.HasBookings) { // there is nothing to confirm
+		return err
+	}
+
+	p.Note(fmt.Sprintf("removing %s will %s.", identifyEvent(event), effectOfRemoval(preview, event)))
 	noteRemovalMail(ctx, p, api, asked)
 	if event.CheckedIn > 0 {
 		return p.Confirm(ctx, usedTicketsQuestion(event, asked.Bookings))
@@ -66,12 +69,10 @@ func identifyEvent(event *dems.EventBody) string {
 	return fmt.Sprintf("%s (%s)", event.Key(), cli.JoinParts(caption(event.Caption()), date.String()))
 }
 
-// previewRemoval returns what removal would do to the tickets of event, as a phrase that begins with a verb.
-func previewRemoval(ctx context.Context, api *client.Client, removal dems.Command, event *dems.EventBody) string {
-	preview, err := api.Do(ctx, dems.Command{
-		Op: dems.PreviewRemoval, Event: removal.Event, Bookings: removal.Bookings, To: removal.To,
-	})
-	if err != nil {
+// effectOfRemoval returns what a removal would do to the tickets of event, as a phrase that begins with a verb. preview is
+// nil if it could not be read.
+func effectOfRemoval(preview *client.Result, event *dems.EventBody) string {
+	if preview == nil {
 		// The removal may still succeed, for example if the front end is only too busy for large reads. If it fails
 		// too, it reports the cause.
 		return "cancel or move " + cli.Count(int(event.Booked), "ticket")

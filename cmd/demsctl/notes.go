@@ -13,6 +13,7 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/cmd/internal/cli"
+	"dems/internal/feature"
 	"dems/internal/stored/legacy"
 	"dems/internal/trouble"
 )
@@ -92,15 +93,21 @@ func noteConversion(p *cli.Program, path string) {
 	}
 }
 
-// noteClosingTime warns if an update moves an event but not its closing time. Sales then close too early or too late.
-func noteClosingTime(p *cli.Program, asked *dems.Command, result *client.Result) {
-	if asked.Op != dems.AddEvent || result.Outcome != dems.Updated || result.Event.Closes.IsZero() {
+// noteClosingTime says when sales close after an update that has moved an event. It is a warning if the closing time has
+// stayed, because it had passed, or because the cluster's level doesn't move it.
+func noteClosingTime(ctx context.Context, p *cli.Program, api *client.Client, asked *dems.Command, result *client.Result) {
+	closes := result.Event.Closes
+	dates := []dems.Parameter{dems.ParamDate, dems.ParamEndDate, dems.ParamStartTime, dems.ParamEndTime}
+	isMoved := result.Outcome == dems.Updated && slices.ContainsFunc(dates, asked.Patch.Changes)
+	if !isMoved || closes.IsZero() || asked.Patch.Changes(dems.ParamCloses) {
 		return
 	}
 
-	dates := []dems.Parameter{dems.ParamDate, dems.ParamEndDate, dems.ParamStartTime, dems.ParamEndTime}
-	if slices.ContainsFunc(dates, asked.Patch.Changes) && !asked.Patch.Changes(dems.ParamCloses) {
-		p.Note(fmt.Sprintf("warning: the closing time does not move with the event, so sales are closed from %s. To change "+
-			"that, run event add again with --closes or --clear closes.", result.Event.Closes.UTC().Format(time.RFC3339)))
+	registry, err := api.Registry(ctx)
+	if err == nil && feature.Has(registry.Level, feature.MovingCloses) && closes.After(time.Now()) {
+		p.Note(fmt.Sprintf("sales close at %s.", closes.UTC().Format(time.RFC3339)))
+		return
 	}
+	p.Note(fmt.Sprintf("warning: the closing time has not moved with the event, so sales are closed from %s. To change "+
+		"that, run event add again with --closes or --clear closes.", closes.UTC().Format(time.RFC3339)))
 }

@@ -261,7 +261,7 @@ func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems
 		}
 		p.NoteUnknown(result.Unknown)
 		noteSeatLimit(p, &asked, result)
-		noteClosingTime(p, &asked, result)
+		noteClosingTime(ctx, p, api, &asked, result)
 		noteHall(ctx, p, api, &asked, &result.Event, stated)
 		if result.Next == 0 {
 			spellDate(p, asked.Event.ID)

@@ -157,7 +157,10 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 	}
 	if ok && failed.Code == dems.HasBookings {
 		fmt.Fprintln(p.Stderr, "demsctl: pass --bookings rebook or --bookings cancel; add --dry-run to see what "+
-			"each would do")
+			"each would do. For a past event, use demsctl event archive")
+	}
+	if ok && failed.Code == dems.ClosesCannotMove {
+		fmt.Fprintln(p.Stderr, "demsctl: run the command again with --closes or --clear closes")
 	}
 	if ok && failed.Code == dems.HistoryGone && command.Name() == "changes" {
 		fmt.Fprintln(p.Stderr, "demsctl: to recover, load an export (GET /v1/export) into your application, and continue "+

@@ -28,15 +28,17 @@ The monthly limit applies to events outside a customer's home city. It sets how 
 the customer can book or hold per calendar month. The limit is checked only when a customer takes a
 seat, so lowering it does not affect existing seats.
 
-An event counts as over from 12:00 UTC on the day after its last date. With --close-when-over, only
-managers can sell seats for such an event, and customers on its waiting list no longer receive
-seats. If you turn this setting off, available seats immediately go to the waiting customers, even
-for past events, unless --close-at-end still closes their sales.
+An event counts as over from 12:00 UTC on the day after its last date. If it has a custom ID, its
+sales then close: only managers can sell its seats, and customers on its waiting list no longer
+receive any. That is the setting --close-custom-when-over, which is on by default from feature level
+11 on. With --close-when-over, the same applies to events with short IDs. If you turn these settings
+off, available seats immediately go to the waiting customers, even for past events, unless
+--close-at-end still closes their sales.
 
 With --close-at-end, the same happens as soon as an event ends in its city's time zone. Check the
 zones with "demsctl registry" first, because a wrong zone would stop sales before the show. An event
 with its own closing time is exempt, and so is a city without a zone. If you turn this setting off,
-sales reopen, unless --close-when-over still closes them.
+sales reopen, unless another setting still closes them.
 
 With --offline-doors, door scanners keep a list of their events' tickets, and continue to admit
 guests when they cannot reach the server. Two doors that are offline can then both admit the same
@@ -52,6 +54,7 @@ ticket.`,
 	flags := command.Flags()
 	flags.String("monthly-limit", "", "set the monthly limit to a `number` from 0 to 1000, or to none for no limit")
 	closes := flags.Bool("close-when-over", false, "stop sales for events that are over")
+	closesCustom := flags.Bool("close-custom-when-over", false, "stop sales for events with custom IDs that are over")
 	closesAtEnd := flags.Bool("close-at-end", false, "stop sales when an event ends")
 	offlineDoors := flags.Bool("offline-doors", false, "let door scanners admit guests without a network")
 
@@ -59,6 +62,9 @@ ticket.`,
 		var settings dems.Settings
 		if flags.Changed("close-when-over") {
 			settings.CloseWhenOver = closes
+		}
+		if flags.Changed("close-custom-when-over") {
+			settings.CloseCustomWhenOver = closesCustom
 		}
 		if flags.Changed("close-at-end") {
 			settings.CloseAtEnd = closesAtEnd
@@ -90,6 +96,8 @@ func putSwitches(ctx context.Context, api *client.Client, settings dems.Settings
 		value *bool
 		put   func(context.Context, bool) (*client.SettingsView, error)
 	}{
+		// This one needs the highest level. It goes first, so that its rejection leaves all settings unchanged.
+		{settings.CloseCustomWhenOver, api.PutCloseCustomWhenOver},
 		{settings.OfflineDoors, api.PutOfflineDoors},
 		{settings.CloseAtEnd, api.PutCloseAtEnd},
 		{settings.CloseWhenOver, api.PutCloseWhenOver},
@@ -129,6 +137,9 @@ func writeSettings(page io.Writer, view *client.SettingsView) {
 	writeSwitch(page, "Close when over", view.ClosesWhenOver())
 	writeSwitch(page, "Close at end", view.ClosesAtEnd())
 	writeSwitch(page, "Offline doors", view.AllowsOfflineDoors())
+	if view.CloseCustomWhenOver != nil { // the cluster's level has the setting
+		writeSwitch(page, "Close custom IDs when over", view.ClosesCustomWhenOver())
+	}
 }
 
 // writeSwitch prints an on/off setting.

@@ -113,7 +113,7 @@ func (p *programme) vary(c *dems.Command, events []dems.EventKey, random *rand.R
 	switch {
 	case c.Op == dems.AddEvent:
 		p.reschedule(c, random)
-	case c.Op == dems.RemoveEvent && c.Bookings == dems.Rebook && random.IntN(3) == 0:
+	case c.Op == dems.RemoveEvent && c.Bookings.Rebooks() && random.IntN(3) == 0:
 		isElsewhere := func(other dems.EventKey) bool { return other.ID.City != c.Event.ID.City }
 		targets := slices.DeleteFunc(slices.Clone(events), isElsewhere)
 		c.To = targets[random.IntN(len(targets))]

@@ -59,6 +59,8 @@ func plainAdvice(command *dems.Command, code dems.Code) string {
 	switch {
 	case code == dems.CapacityBelowBooked && command.Patch.Changes(dems.ParamCategories):
 		// Command.Advice has a more specific text for this case, which already mentions holds.
+	case code == dems.HasBookings && command.OmitsPolicy():
+		// Command.Advice says why the request must choose a policy.
 	case code == dems.ForbiddenCity && (command.Op == dems.ListBookings || command.Op == dems.ListWaitlist):
 		return "Managers can read guest lists and waiting lists only in their own city. Ask a manager in the event's city."
 	case code == dems.RateLimited:

@@ -83,6 +83,9 @@ func (c *catalogueRoutes) putSettings(ctx context.Context, x *exchange) error {
 	if change.Settings.CloseWhenOver != nil {
 		x.auditFields = append(x.auditFields, "closeWhenOver", *change.Settings.CloseWhenOver)
 	}
+	if change.Settings.CloseCustomWhenOver != nil {
+		x.auditFields = append(x.auditFields, "closeCustomWhenOver", *change.Settings.CloseCustomWhenOver)
+	}
 	if change.Settings.CloseAtEnd != nil {
 		x.auditFields = append(x.auditFields, "closeAtEnd", *change.Settings.CloseAtEnd)
 	}
@@ -99,10 +102,11 @@ func (c *catalogueRoutes) putSettings(ctx context.Context, x *exchange) error {
 
 // settingsBody is the body of PUT /v1/settings.
 type settingsBody struct {
-	MonthlyLimit  detail[number] `json:"monthlyLimit"`
-	CloseWhenOver *bool          `json:"closeWhenOver"`
-	CloseAtEnd    *bool          `json:"closeAtEnd"`
-	OfflineDoors  *bool          `json:"offlineDoors"`
+	MonthlyLimit        detail[number] `json:"monthlyLimit"`
+	CloseWhenOver       *bool          `json:"closeWhenOver"`
+	CloseCustomWhenOver *bool          `json:"closeCustomWhenOver"`
+	CloseAtEnd          *bool          `json:"closeAtEnd"`
+	OfflineDoors        *bool          `json:"offlineDoors"`
 }
 
 // change converts the body into a change. It returns an error if the body contains no setting.
@@ -110,18 +114,21 @@ func (b *settingsBody) change() (cluster.Change, error) {
 	text, given := b.MonthlyLimit.content()
 	change := cluster.Change{
 		Kind: cluster.PutSettings, KeepsLimit: !given,
-		Settings: dems.Settings{CloseWhenOver: b.CloseWhenOver, CloseAtEnd: b.CloseAtEnd, OfflineDoors: b.OfflineDoors},
+		Settings: dems.Settings{
+			CloseWhenOver: b.CloseWhenOver, CloseCustomWhenOver: b.CloseCustomWhenOver, CloseAtEnd: b.CloseAtEnd,
+			OfflineDoors: b.OfflineDoors,
+		},
 	}
 	// There is no number to parse if monthlyLimit is null, or if the body has only other settings. An empty body
 	// continues below, and fails there.
-	if text == "" && (given || b.CloseWhenOver != nil || b.CloseAtEnd != nil || b.OfflineDoors != nil) {
+	if text == "" && (given || change.Settings != dems.Settings{}) {
 		return change, nil
 	}
 
 	limit, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
 		return change, api.Malformed("The body must contain at least one of monthlyLimit (a whole number from 0 to %d, or null "+
-			"for no limit), closeWhenOver, closeAtEnd and offlineDoors (true or false).", dems.MaxMonthlyLimit)
+			"for no limit), closeWhenOver, closeCustomWhenOver, closeAtEnd and offlineDoors (true or false).", dems.MaxMonthlyLimit)
 	}
 
 	change.Settings.MonthlyLimit = new(int(limit))

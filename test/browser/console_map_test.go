@@ -144,7 +144,7 @@ func testPageHallAndSeats(_ *testing.T, p *consoleProxy) {
 	w.fill("#plan", "TOR:main")
 	w.shows("The event has 180 seats, but this seating plan has 240 seats.")
 	w.auditLayouts("hall-lifts", "body")
-	w.click("Use this plan, but keep the limit of 180 seats")
+	w.click("Use this plan")
 	w.shows("60 seats will stay unsold.")
 	p.expectEvent(concert, `"capacity":180`, `"plan":"TOR:main"`)
 
@@ -158,7 +158,8 @@ func testPageHallAndSeats(_ *testing.T, p *consoleProxy) {
 	w.unfold(ticketingFold)
 	w.fill("#plan", "TOR:main")
 	w.click("Add event")
-	w.shows("Seats: from 180 to the 240 seats in the seating plan")
+	w.shows("has 180 seats")
+	w.lacks("Seats: from 180") // the smaller capacity stays
 
 	w.fill("#name", "gala")
 	w.fill("#seats", "200")

@@ -96,7 +96,7 @@ func testPageCopiesEvent(t *testing.T, p *consoleProxy) {
 // testPageSaysWhomToTell postpones a free event, and then removes it. One guest is moved, one loses a seat, and one was
 // waiting. The site sends no email, so the page lists the people whom the manager has to tell.
 func testPageSaysWhomToTell(_ *testing.T, p *consoleProxy) {
-	p.stageConcerts(eventFields{"capacity": 2})
+	p.stageConcerts(eventFields{"capacity": 2, "opens": "2020-01-01T12:00:00Z", "closes": "2033-05-01T12:00:00Z"})
 	p.putEvent(otherConcert, eventFields{"capacity": 1, "date": "2033-05-28"})
 	p.book("TORC:moved", concert)
 	p.book("TORC:cancelled", concert)
@@ -106,10 +106,17 @@ func testPageSaysWhomToTell(_ *testing.T, p *consoleProxy) {
 
 	w.click("Postpone")
 	w.showsIn("[data-key=effect]", "sends no emails")
+	w.fill("#date", "2021-05-21") // sales would have closed long ago
+	w.click("Save the new date")
+	w.showsIn(outcomeNote, "Sales close")
+	p.expectEvent(concert, `"closes":"2033-05-01T12:00:00Z"`)
+
 	w.fill("#date", "2033-05-21")
+	w.has(1, "[data-key='closes moves']")
 	w.auditLayouts("week-postpone", ".side", phoneWidth)
 	w.click("Save the new date")
 	w.showsIn(outcomeNote, "“Who has booked” and those on the waiting list")
+	p.expectEvent(concert, `"closes":"2033-05-02T12:00:00Z"`)
 
 	w.click(removeEventButton)
 	w.moveBookingsTo(otherConcert)

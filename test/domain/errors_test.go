@@ -38,7 +38,8 @@ func TestCodes(t *testing.T) {
 		in_order order_not_found unknown_ticket wrong_event already_checked_in not_checked_in not_inside unknown_plan
 		plan_not_found plan_in_use too_many_plans place_in_use unknown_place place_taken not_together command_failed
 		not_over unknown_ticket_type other_check_in offline_doors_disabled door_list_too_large contact_not_found
-		invalid_sign_in_code name_required several_accounts mail_off outbox_full event_finished account_limit`) {
+		invalid_sign_in_code name_required several_accounts mail_off outbox_full event_finished account_limit
+		closes_cannot_move`) {
 		if !seen[documented] {
 			t.Errorf("%s is missing", documented)
 		}

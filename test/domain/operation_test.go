@@ -56,12 +56,12 @@ func TestOperations(t *testing.T) {
 
 func TestBookingPolicies(t *testing.T) {
 	for name, want := range map[string]dems.BookingPolicy{
-		"": dems.Rebook, "rebook": dems.Rebook, "cancel": dems.CancelBookings, "refuse": dems.Refuse,
+		"": dems.RebookIfSafe, "rebook": dems.Rebook, "cancel": dems.CancelBookings, "refuse": dems.Refuse,
 	} {
 		if got, ok := dems.ParseBookingPolicy(name); !ok || got != want {
 			t.Errorf("ParseBookingPolicy(%q) = %s, %t", name, got, ok)
 		}
-		if name != "" && want.String() != name {
+		if want.String() != name {
 			t.Errorf("%s prints as %s", name, want)
 		}
 	}
@@ -70,7 +70,7 @@ func TestBookingPolicies(t *testing.T) {
 			t.Errorf("%q is %s", name, got)
 		}
 	}
-	if dems.BookingPolicy(4).String() != "unknown" { // the first number that is no policy
+	if dems.BookingPolicy(5).String() != "unknown" { // the first number that is no policy
 		t.Error("an invalid policy has a name")
 	}
 }
@@ -85,7 +85,7 @@ func TestParse(t *testing.T) {
 		{dems.Request{Op: "removeEvent", By: "TORM0001", EventID: "TORM100519", EventType: "seminar", Bookings: "refuse"},
 			"removeEvent by TORM0001 of seminar/TORM100519, refuse"},
 		{dems.Request{Op: "removeEvent", By: "TORM0001", EventID: "TORM100519", EventType: "seminar"},
-			"removeEvent by TORM0001 of seminar/TORM100519, rebook"},
+			"removeEvent by TORM0001 of seminar/TORM100519, "},
 		{dems.Request{Op: "listEventAvailability", By: "TORM0001", EventType: "seminars"},
 			"listEventAvailability by TORM0001 of seminar/"},
 		{dems.Request{Op: "getEvent", By: "TORM0001", EventID: "TORM100519", EventType: "seminar"},
@@ -322,7 +322,7 @@ func TestCheckRefuses(t *testing.T) {
 		"no old type":          {swap, func(c *dems.Command) { c.OldEvent.Type = 0 }, dems.InvalidEventType},
 		"capacity 0":           {add, func(c *dems.Command) { c.Capacity = 0 }, dems.InvalidCapacity},
 		"capacity 1000001":     {add, func(c *dems.Command) { c.Capacity = dems.MaxCapacity + 1 }, dems.InvalidCapacity},
-		"policy 4":             {add, func(c *dems.Command) { c.Bookings = 4 }, dems.MalformedRequest},
+		"policy 5":             {add, func(c *dems.Command) { c.Bookings = 5 }, dems.MalformedRequest},
 		"key with a space":     {add, func(c *dems.Command) { c.Key = "a b" }, dems.InvalidIdempotencyKey},
 		"key too long":         {add, func(c *dems.Command) { c.Key = strings.Repeat("k", dems.MaxKeyBytes+1) }, dems.InvalidIdempotencyKey},
 		// With several mistakes, the first check decides the code.

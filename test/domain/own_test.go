@@ -75,7 +75,7 @@ func TestRequestsOfLevel3(t *testing.T) {
 		"own type":     {dems.BookEvent, func(r *dems.Request) { r.EventType = "Plays" }, dems.OK},
 		"new type":     {dems.AddType, func(r *dems.Request) { r.EventType = "concerts" }, dems.OK},
 		"the ID's day": {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamDate, "2019-05-10") }, dems.OK},
-		"target":       {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "plays/TOR:b" }, dems.OK},
+		"target":       {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "rebook", "plays/TOR:b" }, dems.OK},
 
 		// The capacity is wrong too, but the type is checked first.
 		"unknown type":       {dems.AddEvent, func(r *dems.Request) { r.EventType, r.Capacity = "opera", "0" }, dems.InvalidEventType},

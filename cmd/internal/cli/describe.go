@@ -156,7 +156,7 @@ var causes = map[dems.Code]string{
 // policy doesn't try to rebook.
 func DescribeCause(cause dems.Cause, policy dems.BookingPolicy) string {
 	switch {
-	case cause == "" || policy != dems.Rebook:
+	case cause == "" || !policy.Rebooks():
 		return ""
 	case cause == dems.NoTarget:
 		return "because there is no event to move to"

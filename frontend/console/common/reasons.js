@@ -11,6 +11,7 @@ const reasons = {
   already_checked_in: 'error.alreadyCheckedIn',
   already_held: 'error.alreadyHeld',
   already_waiting: 'error.alreadyWaiting',
+  closes_cannot_move: 'error.closesCannotMove',
   command_failed: 'error.commandFailed',
   event_full: 'error.eventFull',
   in_order: 'error.inOrder',

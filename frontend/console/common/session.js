@@ -4,7 +4,7 @@ import {Action} from './action.js';
 import {Api} from './api.js';
 import {hasEnded} from './ended.js';
 import {Halls} from './halls.js';
-import {cityOf, customerPath, roleOf} from './ids.js';
+import {cityOf, customerPath, isOwn, roleOf} from './ids.js';
 import {t} from './language.js';
 import {Load, always} from './load.js';
 import {paces, poll} from './polling.js';
@@ -59,11 +59,11 @@ export class Session {
     this.contact = new Load(() => this.isAccount || undefined, () => {
       return this.api.get(`${customerPath(this.user)}/contact`);
     });
-    /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[]}>} */
+    /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[], level?: number}>} */
     this.registry = new Load(() => this.isKnown || undefined, () => this.api.get('/v1/registry'));
     /** @type {Load<true, {types: {eventType: string, label?: string}[]}>} */
     this.namedTypes = new Load(() => this.browses || undefined, () => this.api.get('/v1/types'));
-    /** @type {Load<true, {monthlyLimit: number | null, closeAtEnd?: boolean, closeWhenOver?: boolean}>} */
+    /** @type {Load<true, import('./types.js').Settings>} */
     this.settings = new Load(() => this.#readsSettings || undefined, () => {
       return this.api.get('/v1/settings');
     });
@@ -317,8 +317,8 @@ export class Session {
     const now = this.api.clock.now();
     // A cluster without a setting that closes sales books events of any date, which tutorials and tests rely on. A day
     // after its end, the programme no longer lists such an event, so only somebody who looks for it can book it.
-    const {closeAtEnd, closeWhenOver} = this.settings.value ?? {};
-    const mayClose = closeAtEnd || closeWhenOver || !this.registry.value;
+    const {closeAtEnd, closeWhenOver, closeCustomWhenOver} = this.settings.value ?? {};
+    const mayClose = closeAtEnd || closeWhenOver || (closeCustomWhenOver && isOwn(event.eventID)) || !this.registry.value;
     const isEnded = this.hasEnded(event) && (mayClose || !this.hasEnded(event, now - dayLength));
     return isEnded ? 'closed' : salesAt(event, now);
   }

@@ -113,6 +113,14 @@
  */
 
 /**
+ * @typedef {object} Settings
+ * @property {number | null} monthlyLimit
+ * @property {boolean} [closeAtEnd]
+ * @property {boolean} [closeWhenOver]
+ * @property {boolean} [closeCustomWhenOver]
+ */
+
+/**
  * @typedef {object} Identity
  * @property {'off' | 'token'} authentication
  * @property {string} [role]

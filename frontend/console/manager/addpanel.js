@@ -10,6 +10,7 @@ import {
   timeFields, usesTicketing, validate,
 } from './fields.js';
 import {Folds} from './folds.js';
+import {hasFeature} from '../common/features.js';
 import {isLimit, unsold} from './hallnotes.js';
 import {planOptions, plansOf} from './hallspanel.js';
 import {isOwn, patterns, shortEventID} from '../common/ids.js';
@@ -374,7 +375,9 @@ export class AddPanel {
    */
   #hallSeats({draft, existing}) {
     const isNewHall = !('capacity' in draft.details) && this.typed.plan !== existing.plan;
-    const follows = existing.capacityFollows || !isLimit(existing, this.#placesIn(existing.plan) ?? 0);
+    const isKept = isLimit(existing, this.#placesIn(existing.plan) ?? 0) ||
+      (existing.capacity < draft.capacity && hasFeature(this.view.session, 'keptCapacity'));
+    const follows = existing.capacityFollows || !isKept;
     return isNewHall && follows && html`
       <span class="difference">
         Seats: from ${existing.capacity} to the ${count(draft.capacity, 'seat')} in the seating plan

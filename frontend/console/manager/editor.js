@@ -11,7 +11,7 @@ import {isOwn} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
-import {closingWarning, effectOfMove, isNews, keepLength, postponed, postponement, whomToTell} from './postpone.js';
+import {closingNote, effectOfMove, isNews, keepLength, postponed, postponement, whomToTell} from './postpone.js';
 import {count} from '../common/words.js';
 import {nameOf} from './eventnames.js';
 
@@ -253,7 +253,7 @@ export class Editor {
         ${step && html`
           ${this.#stepFields(event, texts)}
           ${this.movesEvent ? effectOfMove(event, this.#reach) : this.#noNews()}
-          ${closingWarning(this.base ?? event, this.edits)}
+          ${closingNote(this.panel.view.session, this.base ?? event, this.edits)}
           <p class="row submit" data-key="submit">
             ${save}<button type="button" class="quiet" data-do="discard">Discard</button>
           </p>`}

@@ -9,7 +9,7 @@ import {count, list} from '../common/words.js';
 
 /**
  * isLimit reports whether an event's capacity is below the seats of its seating plan or of its categories. Such a limit
- * is kept when the event gets another plan. Any other capacity then becomes automatic.
+ * is kept when the event gets another plan.
  * @param {Seats} event
  * @param {number} places the number of seats in its current seating plan
  */

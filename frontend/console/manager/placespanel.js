@@ -3,7 +3,7 @@
 import {appointment, headingOf} from '../common/captions.js';
 import {asRanges, expanded} from './ranges.js';
 import {HallMap} from '../common/hallmap.js';
-import {isLimit, unplacedNote, unsoldNote} from './hallnotes.js';
+import {unplacedNote, unsoldNote} from './hallnotes.js';
 import {planOptions, plansOf} from './hallspanel.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -51,7 +51,7 @@ export class PlacesPanel {
       plan: (select) => {
         this.#wanted = select.value;
       },
-      usePlan: (button) => this.#usePlan(button.value === 'keep'),
+      usePlan: (button) => this.#usePlan(button.value === 'all'),
       follow: () => this.#save('Changing the number of seats',
         'The number of seats now matches the seating plan.', {capacity: null}),
       block: () => this.#block([...this.#blocked(), ...this.#chosen]),
@@ -77,16 +77,20 @@ export class PlacesPanel {
     return this.plans.value?.find(({planID}) => planID === plan)?.places ?? 0;
   }
 
-  get #isLimit() {
-    return isLimit(this.#event, this.#placesIn(this.#event.plan));
+  /** @returns {boolean} whether the chosen seating plan is another one, with more seats than a fixed capacity */
+  get #isLimited() {
+    const {plan = '', capacity, capacityFollows} = this.#event;
+    const wanted = this.#wanted ?? plan;
+    return wanted !== plan && !capacityFollows && this.#placesIn(wanted) > capacity;
   }
 
   /**
-   * usePlan changes the seating plan, and sends the capacity too if that is to stay.
-   * @param {boolean} keepsSeats
+   * usePlan changes the seating plan. It sends a smaller capacity again, so that it stays at every feature level.
+   * @param {boolean} sellsAll makes the capacity automatic instead
    */
-  #usePlan(keepsSeats) {
-    const body = {plan: this.#wanted || null, capacity: keepsSeats ? this.#event.capacity : undefined};
+  #usePlan(sellsAll) {
+    const kept = this.#isLimited ? this.#event.capacity : undefined;
+    const body = {plan: this.#wanted || null, capacity: sellsAll ? null : kept};
     return this.#save('Changing the seating plan', 'Seating plan changed.', body);
   }
 
@@ -161,9 +165,8 @@ export class PlacesPanel {
    * @param {Event} event
    * @param {import('./hallspanel.js').Listed[]} plans
    */
-  #halls({plan = '', capacity, capacityFollows}, plans) {
+  #halls({plan = '', capacity}, plans) {
     const wanted = this.#wanted ?? plan;
-    const isLifted = wanted !== plan && !capacityFollows && !this.#isLimit && this.#placesIn(wanted) > capacity;
     const seats = count(capacity, 'seat');
 
     return html`
@@ -173,13 +176,13 @@ export class PlacesPanel {
         <button data-do="usePlan" ${blockedIf(this.view.action.busy || wanted === plan)}>Use this plan</button>
         ${plans.length === 0 && html`<span class="soft">First upload a plan under “Seating plans”.</span>`}
       </p>
-      ${isLifted && note({
-        key: 'lifted',
+      ${this.#isLimited && note({
+        key: 'limited',
         title: `The event has ${seats}, but this seating plan has ${count(this.#placesIn(wanted), 'seat')}.`,
-        text: '“Use this plan” puts all of its seats on sale.',
+        text: `“Use this plan” keeps the limit of ${seats}.`,
         buttons: html`
-          <button data-do="usePlan" value="keep" ${blockedIf(this.view.action.busy)}
-            >Use this plan, but keep the limit of ${seats}</button>`,
+          <button data-do="usePlan" value="all" ${blockedIf(this.view.action.busy)}
+            >Use this plan, and put all of its seats on sale</button>`,
       })}`;
   }
 

@@ -2,6 +2,7 @@
 
 import {appointment, moment} from '../common/captions.js';
 import {dateOf, dayLength} from '../common/dates.js';
+import {hasFeature} from '../common/features.js';
 import {appointmentFields} from './fields.js';
 import {isOwn} from '../common/ids.js';
 import {html} from '../common/markup.js';
@@ -93,12 +94,22 @@ function isSameVenue(one, other) {
 }
 
 /**
- * closingWarning warns if edits move an event but not its closing time. Sales would then close too early or too late.
+ * closingNote says what becomes of the closing time if edits move an event. It warns if that time stays, because sales
+ * would then close too early or too late.
+ * @param {import('../common/session.js').Session} session
  * @param {Event} event
  * @param {import('./fields.js').Texts} edits
  */
-export function closingWarning({closes}, edits) {
-  return closes && changesTime(edits) && !('closes' in edits) && note({
+export function closingNote(session, {closes}, edits) {
+  if (!closes || !changesTime(edits) || 'closes' in edits) {
+    return false;
+  }
+  if (hasFeature(session, 'movingCloses') && Date.parse(closes) > session.api.clock.now()) {
+    return html`
+      <p class="small soft" data-key="closes moves">“Sales close” moves along with the start, unless you change it.</p>`;
+  }
+
+  return note({
     key: 'closes',
     title: 'The closing time does not move with the event.',
     text: `From ${moment(closes)}, sales are closed. To sell until another time, change “Sales close” too.`,
@@ -112,7 +123,8 @@ export function closingWarning({closes}, edits) {
  * @param {string} reach see whomToTell
  */
 export function postponed(event, reach) {
-  const text = `It is now on ${appointment(event)}. Everyone keeps their seat. ${whomToTell(event, reach)}`;
+  const closing = event.closes ? `Sales close: ${moment(event.closes)}. ` : '';
+  const text = `It is now on ${appointment(event)}. Everyone keeps their seat. ${closing}${whomToTell(event, reach)}`;
   return {title: 'Event rescheduled.', text};
 }
 

@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -80,6 +81,17 @@ func (g *LevelGate) Require(ctx context.Context, level cluster.Level) error {
 			"An operator can raise the level with demsctl cluster upgrade --yes.", level, current)
 	}
 	return nil
+}
+
+// Admit is Require for the level of command. If the cluster's level has no guard for a removal that omits its policy,
+// Admit gives command the policy that such a removal has at that level.
+func (g *LevelGate) Admit(ctx context.Context, command *dems.Command) error {
+	err := g.Require(ctx, cluster.LevelOfCommand(command))
+	if command.OmitsPolicy() && errors.Is(err, dems.UpgradeRequired) {
+		command.Bookings = dems.Rebook
+		return g.Require(ctx, cluster.LevelOfCommand(command))
+	}
+	return err
 }
 
 // RequireFloor is Require for a request that needs no level above cluster.Floor.

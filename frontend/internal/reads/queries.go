@@ -38,7 +38,7 @@ func copyOf(shared *members.Reply, err error) (members.Reply, error) {
 func (r *Reader) readPage(
 	ctx context.Context, command *dems.Command, after dems.EventKey, limit int,
 ) (*members.Reply, error) {
-	if err := r.level.Require(ctx, cluster.LevelOfCommand(command)); err != nil {
+	if err := r.level.Admit(ctx, command); err != nil {
 		return nil, err
 	}
 
@@ -76,7 +76,7 @@ func (r *Reader) readOperation(ctx context.Context, query cluster.Query) (reply 
 
 // ReadUnlogged is like Read, but is not recorded in the city logs.
 func (r *Reader) ReadUnlogged(ctx context.Context, command dems.Command) (dems.Result, error) {
-	if err := r.level.Require(ctx, cluster.LevelOfCommand(&command)); err != nil {
+	if err := r.level.Admit(ctx, &command); err != nil {
 		return dems.Result{}, err
 	}
 
@@ -87,7 +87,7 @@ func (r *Reader) ReadUnlogged(ctx context.Context, command dems.Command) (dems.R
 // Peek executes a brief read that is not recorded in the city logs, and never waits for the nodes to meet. If command is a
 // getEvent, and the event changes too fast for the nodes to agree, Peek falls back to browseEvent.
 func (r *Reader) Peek(ctx context.Context, command dems.Command) (dems.Result, error) {
-	if err := r.level.Require(ctx, cluster.LevelOfCommand(&command)); err != nil {
+	if err := r.level.Admit(ctx, &command); err != nil {
 		return dems.Result{}, err
 	}
 

@@ -123,7 +123,8 @@ func (p *Plan) followLine(ctx context.Context, cluster Cluster, t *target, c *de
 
 	after := dems.EventView{Key: t.key, Capacity: t.capacity, Details: &dems.Details{Plan: id}}
 	after.Details.Categories = p.noteHall(t, &before, id, given)
-	if !t.hasCapacity && !liftsCapacity(&before, p.halls.layouts[before.Details.Plan], p.halls.layouts[id]) {
+	former := p.halls.layouts[before.Details.Plan]
+	if !t.hasCapacity && !p.liftsCapacity(&before, former, p.halls.layouts[id], after.Details.Categories) {
 		after.Capacity, after.CapacityFollows = before.Capacity, before.CapacityFollows
 	}
 	events.put(pack(after))

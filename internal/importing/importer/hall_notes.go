@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/seating"
 )
 
@@ -102,13 +103,25 @@ func (p *Plan) capacityNote(t *target, before *dems.EventView, former, l *layout
 		return UnsoldNote(t.capacity, l.plan(), categories)
 	case t.hasCapacity || before.Capacity == 0 || before.CapacityFollows:
 		return ""
-	case liftsCapacity(before, former, l):
+	case p.liftsCapacity(before, former, l, categories):
 		return LiftedNote(before.Capacity, l.plan().SeatsWithin(categories.All()))
 	}
 	return UnsoldNote(before.Capacity, l.plan(), categories)
 }
 
-// liftsCapacity reports whether replacing the layout former with l makes the event's capacity automatic.
-func liftsCapacity(before *dems.EventView, former, l *layout) bool {
-	return l != nil && l != former && before.Capacity >= former.plan().SeatsWithin(before.Details.Categories.All())
+// liftsCapacity reports whether replacing the layout former with l makes the event's capacity automatic. categories are
+// those that the event has afterwards.
+func (p *Plan) liftsCapacity(before *dems.EventView, former, l *layout, categories dems.Categories) bool {
+	if l == nil || l == former {
+		return false
+	}
+	onSaleBefore := former.plan().SeatsWithin(before.Details.Categories.All())
+	return p.isLifted(int(before.Capacity), int(onSaleBefore), int(l.plan().SeatsWithin(categories.All())))
+}
+
+// isLifted reports whether a fixed capacity becomes automatic when a new layout changes the number of seats on sale from
+// before to after. The capacity of a new event is 0.
+func (p *Plan) isLifted(capacity, before, after int) bool {
+	isKept := capacity != 0 && capacity < after && feature.Has(p.options.Catalogue.Level, feature.KeptCapacity)
+	return capacity >= before && !isKept
 }

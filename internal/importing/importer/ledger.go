@@ -71,7 +71,7 @@ func rulesOf(id dems.EventID, details *dems.Details) rules {
 func (p *Plan) isOnSale(id dems.EventID, r rules) bool {
 	now := p.options.Today
 	hasClosed := !r.closes.IsZero() && !now.Before(r.closes)
-	hasEnded := p.options.Catalogue.Settings.ClosesWhenOver() && p.isOver(dems.LastDayOf(id, r.dates.details()))
+	hasEnded := p.options.Catalogue.Settings.ClosesEventWhenOver(id) && p.isOver(dems.LastDayOf(id, r.dates.details()))
 	return !now.Before(r.opens) && !hasClosed && !hasEnded && !p.isClosedAtEnd(id, r)
 }
 
@@ -199,7 +199,7 @@ func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 	if code != dems.OK {
 		return code, places
 	}
-	s.follow(&next, command)
+	p.follow(s, &next, command)
 
 	next.capacity = cmp.Or(int(command.Capacity), next.capacity)
 	if next.capacity < s.taken {

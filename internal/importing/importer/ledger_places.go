@@ -49,9 +49,9 @@ func (s *stock) withLayout(l *layout, command *dems.Command, after *dems.Details
 
 // follow decides whether the capacity of next is automatic, and calculates it if so. Otherwise next keeps the capacity
 // of s. The caller applies command.Capacity afterwards.
-func (s *stock) follow(next *stock, command *dems.Command) {
+func (p *Plan) follow(s, next *stock, command *dems.Command) {
 	onSale := func(of *stock) int { return int(of.layout.plan().SeatsWithin(of.rules.categories.All())) }
-	isLifted := next.layout != nil && next.layout != s.layout && s.capacity >= onSale(s)
+	isLifted := next.layout != nil && next.layout != s.layout && p.isLifted(s.capacity, onSale(s), onSale(next))
 
 	next.capacity = s.capacity
 	next.follows = command.Capacity == 0 && (command.CapacityFollows || s.follows || isLifted)

@@ -75,7 +75,9 @@ func (l *Ledger) mayRest(e *event) bool {
 	isEarly := !l.now.IsZero() && l.now.Before(e.details.Opens) // also after a correction of the clocks
 	// The easternmost time zone is 14 hours ahead of UTC.
 	mayHaveEnded := l.closesAtEnd && e.details.Closes.IsZero() && l.localEnd(e.key.ID, &e.details).Sub(l.now) <= 14*time.Hour
-	return e.mayAwaitOpening || isEarly || mayHaveEnded || l.closesWhenOver && l.isOver(e)
+	// The setting closeCustomWhenOver is on unless an operator has turned it off, which the feed doesn't show.
+	mayCloseWhenOver := l.closesWhenOver || e.key.ID.IsOwn() && feature.Has(l.level, feature.CustomClosing)
+	return e.mayAwaitOpening || isEarly || mayHaveEnded || mayCloseWhenOver && l.isOver(e)
 }
 
 // archive forgets the tickets of an event, and the holds of the orders that also have other events. The effects end the

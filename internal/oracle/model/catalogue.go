@@ -17,6 +17,8 @@ type settings struct {
 	monthlyLimit int // math.MaxInt for none
 
 	closesWhenOver, closesAtEnd, offlineDoors bool
+
+	keepsCustomOpen bool // closeCustomWhenOver has been turned off
 }
 
 // WithSettings returns the state in which an operator has set the settings.
@@ -26,6 +28,8 @@ func (s State) WithSettings(named *dems.Settings) State {
 		closesWhenOver: *cmp.Or(named.CloseWhenOver, &s.settings.closesWhenOver),
 		closesAtEnd:    *cmp.Or(named.CloseAtEnd, &s.settings.closesAtEnd),
 		offlineDoors:   *cmp.Or(named.OfflineDoors, &s.settings.offlineDoors),
+
+		keepsCustomOpen: !*cmp.Or(named.CloseCustomWhenOver, new(!s.settings.keepsCustomOpen)),
 	}
 	return s
 }
@@ -82,9 +86,11 @@ func (e *event) isOverByDates(now instant) bool {
 	return now >= instantOf(time.Date(2000+int(last.Year), time.Month(last.Month), int(last.Day)+daysAfter, 12, 0, 0, 0, time.UTC))
 }
 
-// hasEnded reports whether the setting closeWhenOver or closeAtEnd has closed the sales of e.
+// hasEnded reports whether a setting has closed the sales of e.
 func (s State) hasEnded(e *event) bool {
-	return s.settings.closesWhenOver && s.isOver(e) || s.settings.closesAtEnd && s.hasFinished(e)
+	closesCustom := s.has(feature.CustomClosing) && !s.settings.keepsCustomOpen
+	closesWhenOver := s.settings.closesWhenOver || closesCustom && e.isOwn()
+	return closesWhenOver && s.isOver(e) || s.settings.closesAtEnd && s.hasFinished(e)
 }
 
 // IsOffered reports whether an event is among those that are listed as on sale at a time.

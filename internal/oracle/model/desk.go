@@ -52,17 +52,21 @@ func (s State) endOfSales(e *event) (time.Time, bool) {
 	if zone == nil || !valueOf(e.details).Closes.IsZero() {
 		return time.Time{}, false
 	}
+	return momentOf(s.wallEnd(e), zone), true
+}
 
-	offsetAt := func(moment time.Time) time.Duration {
-		_, seconds := moment.In(zone).Zone()
-		return time.Duration(seconds) * time.Second
+func offsetAt(moment time.Time, zone *time.Location) time.Duration {
+	_, seconds := moment.In(zone).Zone()
+	return time.Duration(seconds) * time.Second
+}
+
+// momentOf returns when the clocks of zone show wall, which is given as a time in UTC.
+func momentOf(wall time.Time, zone *time.Location) time.Time {
+	before, after := offsetAt(wall.Add(-24*time.Hour), zone), offsetAt(wall.Add(24*time.Hour), zone)
+	if offsetAt(wall.Add(-after), zone) == after {
+		return wall.Add(-after)
 	}
-	wall := s.wallEnd(e)
-	before, after := offsetAt(wall.Add(-24*time.Hour)), offsetAt(wall.Add(24*time.Hour))
-	if offsetAt(wall.Add(-after)) == after {
-		return wall.Add(-after), true
-	}
-	return wall.Add(-before), true
+	return wall.Add(-before)
 }
 
 func (s State) hasFinished(e *event) bool {

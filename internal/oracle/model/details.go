@@ -2,8 +2,10 @@ package model
 
 import (
 	"cmp"
+	"time"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 func (s State) add(c *dems.Command) (State, dems.Result) {
@@ -15,6 +17,10 @@ func (s State) add(c *dems.Command) (State, dems.Result) {
 	e.capacity, e.details = cmp.Or(c.Capacity, e.capacity), patched(&e, c.Patch)
 	if !s.furnish(&e, &former, c) {
 		return s, refused(dems.UnknownPlan)
+	}
+
+	if !s.postpone(&e, &former, c) {
+		return s, refused(dems.ClosesCannotMove)
 	}
 
 	switch misfit, atFault := e.plan.Admits(former.plan, e.takenSeats(), valueOf(e.details).Blocked); {
@@ -40,7 +46,34 @@ func (s State) add(c *dems.Command) (State, dems.Result) {
 	}
 
 	s = s.settle(e.key)
-	return s, dems.Result{Outcome: outcome, Event: s.find(e.key).view()}
+	return s, dems.Result{Outcome: outcome, Event: s.find(e.key).view(), Count: s.offSale(&e, &former, c)}
+}
+
+// postpone moves the end of sales of e along with its start, from level 11 on. former is the event before the addEvent c.
+// It reports false if sales would then never be open again.
+func (s State) postpone(e, former *event, c *dems.Command) bool {
+	was, d := valueOf(former.details), valueOf(e.details)
+	staysPut := was.Closes.IsZero() || instantOf(was.Closes) <= s.now || c.Patch.Changes(dems.ParamCloses)
+	if !s.has(feature.MovingCloses) || staysPut || dayNumber(e.date()) == 0 {
+		return true
+	}
+
+	wallStart := func(of *event, start dems.TimeOfDay) time.Time {
+		if was.StartTime == 0 || d.StartTime == 0 {
+			start = dems.NewTimeOfDay(0, 0)
+		}
+		wall, _ := time.Parse("2006-01-02 15:04", of.date().String()+" "+start.String())
+		return wall
+	}
+	shift := wallStart(e, d.StartTime).Sub(wallStart(former, was.StartTime))
+	if shift == 0 {
+		return true
+	}
+
+	zone := cmp.Or(s.zones[e.key.ID.City], time.UTC)
+	d.Closes = momentOf(was.Closes.Add(offsetAt(was.Closes, zone)+shift), zone)
+	e.details = &d
+	return instantOf(d.Closes) > s.now && d.Closes.After(d.Opens)
 }
 
 // patched returns the details of an event with the fields that a patch names. It returns nil if none is

@@ -92,16 +92,31 @@ func (s State) furnish(e, former *event, c *dems.Command) bool {
 		e.details = &details
 	}
 	if s.has(feature.StatedCapacity) {
-		e.setCapacity(former, c)
+		e.setCapacity(former, c, s.has(feature.KeptCapacity))
 	}
 	return true
 }
 
+func (e *event) hasOtherPlan(former *event) bool {
+	return e.plan != nil && valueOf(e.details).Plan != valueOf(former.details).Plan
+}
+
+// offSale returns how many seats of its new plan e can't sell, because the addEvent c has kept the capacity of former.
+func (s State) offSale(e, former *event, c *dems.Command) uint32 {
+	if !s.has(feature.KeptCapacity) || !e.hasOtherPlan(former) || e.follows || c.Capacity != 0 {
+		return 0
+	}
+	return max(e.planned().OnSale(), e.capacity) - e.capacity
+}
+
 // setCapacity applies the rules of level 6, where a capacity is either fixed or automatic. A fixed capacity becomes
-// automatic when the event gets another plan, unless it was below the number of seats on sale.
-func (e *event) setCapacity(former *event, c *dems.Command) {
-	hasMoved := e.plan != nil && valueOf(e.details).Plan != valueOf(former.details).Plan
-	isLifted := hasMoved && former.capacity >= former.planned().OnSale()
+// automatic when the event gets another plan, unless it was below the number of seats on sale. With keepsSmaller, it
+// also stays if it is below the number of seats in the new plan.
+func (e *event) setCapacity(former *event, c *dems.Command, keepsSmaller bool) {
+	isLifted := e.hasOtherPlan(former) && former.capacity >= former.planned().OnSale()
+	if keepsSmaller && former.capacity > 0 && former.capacity < e.planned().OnSale() {
+		isLifted = false
+	}
 
 	e.capacity = cmp.Or(c.Capacity, former.capacity)
 	e.follows = c.Capacity == 0 && (c.CapacityFollows || former.follows || isLifted)

@@ -24,6 +24,7 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 		return s.archive(removed)
 	}
 
+	before := s
 	ended := without(s.orders, func(o *order) bool { return !o.isHeld || !slices.Contains(o.events(), removed.key) })
 	result := dems.Result{Outcome: dems.Removed, Event: removed.view(), Released: s.released(removed)}
 	s = s.without(removed.key)
@@ -38,6 +39,9 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 	}
 
 	decided := judged.decide(removed, c)
+	if before.isGuarded(removed, c, decided) {
+		return before, refused(dems.HasBookings)
+	}
 	result.Affected = judged.moves(removed, decided)
 	for _, a := range decided {
 		var carts []dems.SeatEffect
@@ -68,6 +72,22 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 		}
 	}
 	return s.settle(freed...), result
+}
+
+func rebooks(c *dems.Command) bool {
+	return c.Bookings == dems.Rebook || c.Bookings == dems.RebookIfSafe
+}
+
+// isGuarded reports whether the removal c is rejected because it doesn't say what happens to the bookings. decided is
+// what would happen to them.
+func (s State) isGuarded(removed *event, c *dems.Command, decided []dems.Affected) bool {
+	if c.Bookings != dems.RebookIfSafe || !s.has(feature.GuardedRemovals) || len(decided) == 0 {
+		return false
+	}
+
+	losesPaid := removed.isPaid() && slices.ContainsFunc(decided, func(a dems.Affected) bool { return a.Outcome == dems.Cancelled })
+	hasTakenPlace := slices.ContainsFunc(removed.bookings, ticket.isCheckedIn) || removed.isOwn() && s.isOver(removed)
+	return losesPaid || hasTakenPlace && c.To == dems.EventKey{}
 }
 
 // archive forgets an event that is over. The orders that have other events continue without it, and are not released.
@@ -251,7 +271,7 @@ func (s State) target(removed *event, parties []party, c *dems.Command) (State, 
 	cause := dems.NoTarget
 	for _, endsCarts := range []bool{false, true} {
 		for _, e := range s.events {
-			if c.Bookings != dems.Rebook || !s.replaces(e, removed, c) {
+			if !rebooks(c) || !s.replaces(e, removed, c) {
 				continue
 			}
 			if e.seatsOf(parties[0].customer) > 0 && !endsCarts {

@@ -160,7 +160,7 @@ func wantRound(t *testing.T, m *fsm.Machine, month int) {
 		{1, dems.Command{Op: dems.AddEvent, By: manager, Event: removed, Capacity: 2}, "created with capacity 2"},
 		{7, book("TORC0001"), "Booked"},
 		{8, book("TORC0005"), "All seats are taken"},
-		{10, dems.Command{Op: dems.RemoveEvent, By: manager, Event: removed}, "2 bookings affected"},
+		{10, dems.Command{Op: dems.RemoveEvent, By: manager, Event: removed, Bookings: dems.Rebook}, "2 bookings affected"},
 	} {
 		retry.command.Key = fmt.Sprint("k", 14*(month-1)+retry.key)
 		result := execute(m, retry.command)

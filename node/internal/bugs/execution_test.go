@@ -68,7 +68,7 @@ func TestOnlyLargeCommandsGetMoreTime(t *testing.T) {
 		}
 	}
 	// Updating or removing the event may visit all of its tickets.
-	for _, command := range []dems.Command{large, {Op: dems.RemoveEvent, By: manager, Event: large.Event}} {
+	for _, command := range []dems.Command{large, {Op: dems.RemoveEvent, By: manager, Event: large.Event, Bookings: dems.Rebook}} {
 		if got := l.of(command, noHangs); got < limitFor(tickets) {
 			t.Errorf("%s of the large event has %v", command.Op, got)
 		}

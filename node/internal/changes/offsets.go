@@ -26,9 +26,11 @@ const (
 
 // Zones is what a Changer needs to keep the UTC offsets of the cities' time zones in the state.
 //
-// The setting closeAtEnd closes an event's sales when the event ends, in local time. The state machine cannot use the
-// node's tz database for that, because databases differ between nodes. The leader therefore puts the offsets into the
-// log. It uses what a majority of the voters' databases confirms, so its own counts no more than any other. It appends
+// The setting closeAtEnd closes an event's sales when the event ends, in local time, and a postponement moves the end
+// of sales by local time. The state machine cannot use the node's tz database for that, because databases differ between
+// nodes. The leader therefore puts the offsets into the log.
+//
+// It uses what a majority of the voters' databases confirms, so its own counts no more than any other. It appends
 // an entry only if the offsets differ from those in the state, so an idle cluster's log does not grow.
 type Zones struct {
 	Database Database
@@ -37,7 +39,7 @@ type Zones struct {
 }
 
 // neededZones returns the sorted names of the zones whose offsets the state will need after change, and the offsets
-// that it has now. change may be the zero Change. No zones are needed while closeAtEnd is off.
+// that it has now. change may be the zero Change. No zones are needed while no rule uses them.
 func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []cluster.ZoneOffsets) {
 	c.State.View(func(machine *fsm.Machine) {
 		zones, offsets, areNeeded := machine.Zones()

@@ -74,6 +74,7 @@ var statuses = map[dems.Code]int{
 	dems.MailOff:               http.StatusConflict,
 	dems.OutboxFull:            http.StatusConflict,
 	dems.EventFinished:         http.StatusConflict,
+	dems.ClosesCannotMove:      http.StatusConflict,
 	dems.SeveralAccounts:       http.StatusConflict,
 	dems.HistoryGone:           http.StatusGone,
 	dems.PreconditionFailed:    http.StatusPreconditionFailed,

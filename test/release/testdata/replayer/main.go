@@ -191,7 +191,7 @@ func (r *replay) readAbout(command *dems.Command) {
 		{Op: dems.GetEvent, By: manager, Event: event},
 		{Op: dems.ListBookings, By: manager, Event: event, Limit: 20},
 		{Op: dems.ListWaitlist, By: manager, Event: event, Limit: 20},
-		{Op: dems.PreviewRemoval, By: manager, Event: event},
+		{Op: dems.PreviewRemoval, By: manager, Event: event, Bookings: dems.Rebook},
 		{Op: dems.GetBooking, By: customer, Customer: customer, Event: event},
 		{Op: dems.GetBookingSchedule, By: customer, Customer: customer},
 		{Op: dems.GetTicket, By: command.By, Party: dems.Party{Ticket: command.Ticket}},
