@@ -70,8 +70,8 @@ cluster responds, and restarts any process that exits. The data is kept, so the 
 same --data-dir continues where the last one stopped. The terminal shows elections, crashes,
 convictions and replacements. Each process has its full log in a subdirectory of --data-dir.
 
-By default, the cluster has three sample cities, keeps past events on sale, and limits how many
-events a customer can book each month outside their home city.
+By default, the cluster has three sample cities, keeps past events with short IDs on sale, and
+limits how many events a customer can book each month outside their home city.
 
 To develop under the same rules as in production, pass --city and --zone when you create the
 cluster. It then gets the same settings as a server set up with demsd setup: it has one city with a

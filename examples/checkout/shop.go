@@ -47,8 +47,8 @@ type shop struct {
 
 var errNotOnSale = errors.New("the event is not on sale")
 
-// checkOnSale refuses an event that is outside its sales window, or over. DEMS itself goes on selling one that is over,
-// unless the setting closeWhenOver is on.
+// checkOnSale refuses an event that is outside its sales window, or over. Whether DEMS itself still sells one that is
+// over depends on its settings.
 func (s *shop) checkOnSale(ctx context.Context) error {
 	page, err := s.api.Browse(ctx, dems.Browse{ID: s.event.ID, Type: s.event.Type, TypeName: s.event.TypeName, OnSale: true})
 	if err == nil && len(page.Events) == 0 {
