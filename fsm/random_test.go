@@ -76,7 +76,7 @@ func (c *comparison) anyCommand() dems.Command {
 		command.Time = c.now
 		return command
 	}
-	command := c.operation()
+	command := admitted(c.first, c.operation())
 	if c.drawsPlaces {
 		command = c.atLevel4(command)
 	}
