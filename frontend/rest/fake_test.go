@@ -534,6 +534,8 @@ var validCalls = withExamples(map[string]call{
 		body: "eventID,eventType,capacity\nTORM100519,seminar,3\n"},
 	"findAccounts": {method: "POST", target: "/v1/import/accounts", user: "TORM2345", contentType: "text/plain", body: "zoe@example.org\n"},
 	"previewPlan":  {method: "POST", target: "/v1/import/plan", user: "TORM2345", contentType: "text/csv", body: "row,places\nA,1-8\n"},
+
+	"writeWorkbook": {method: "POST", target: "/v1/workbooks", user: "TORM2345", contentType: "application/x-ndjson", body: `["Name"]`},
 	// The parameter plan is the token from a preview; see internal/imports/token.go. Its middle part is the digest of
 	// this user and this file. The other two parts are placeholders of the right length.
 	"import": {method: "POST", user: "TORM2345", contentType: "text/csv", body: "eventID,eventType,capacity\n",

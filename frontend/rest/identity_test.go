@@ -99,6 +99,7 @@ var roleTable = map[string]string{
 	"import":             "manager",
 	"previewPlan":        "manager",
 	"findAccounts":       "manager",
+	"writeWorkbook":      "manager",
 	"searchContacts":     "manager",
 	"writeContacts":      "manager",
 	"getAudience":        "manager",

@@ -12,6 +12,11 @@ import (
 	"dems/frontend/rest/internal/imports"
 )
 
+const (
+	workbooksPath = "/v1/workbooks"
+	workbookType  = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
+)
+
 // importRoutes checks the headers of an upload, and passes the file to package imports.
 type importRoutes struct {
 	server        *imports.Server
@@ -20,7 +25,7 @@ type importRoutes struct {
 	deadline      time.Duration
 }
 
-// routes returns the routes that take a spreadsheet, or its addresses.
+// routes returns the routes that take a spreadsheet, its addresses, or the rows for one.
 func (i *importRoutes) routes() []route {
 	uploads := limits{admission.Uploads}
 	return []route{
@@ -32,6 +37,8 @@ func (i *importRoutes) routes() []route {
 			parameters: imports.HallParameters, repeatable: imports.Repeatable, serve: i.previewHall},
 		{method: http.MethodPost, path: "/v1/import/accounts", may: managers, file: true, stream: true, limits: uploads,
 			personal: true, audited: true, serve: i.findAccounts},
+		{method: http.MethodPost, path: workbooksPath, may: managers, file: true, stream: true, limits: uploads,
+			personal: true, serve: i.writeWorkbook},
 	}
 }
 
@@ -51,15 +58,40 @@ func (i *importRoutes) findAccounts(ctx context.Context, x *exchange) error {
 	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.FindAccounts(ctx, request) })
 }
 
-// serve reads the uploaded file, calls work, and responds with its result. The request counts towards admission.Uploads
-// until the response has been written, which also bounds the memory of responses that clients don't read.
+func (i *importRoutes) writeWorkbook(ctx context.Context, x *exchange) error {
+	var file []byte
+	err := i.receive(ctx, x, func(request imports.Request) (err error) {
+		file, err = i.server.Workbook(ctx, request)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	x.header.Set("Content-Type", workbookType)
+	x.setLength(int64(len(file)))
+	x.output = file
+	return nil
+}
+
+// serve is like receive, but responds with the result of work as JSON.
 func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports.Request) (any, error)) error {
+	var answer any
+	err := i.receive(ctx, x, func(request imports.Request) (err error) {
+		answer, err = work(request)
+		return err
+	})
+	return x.answer(answer, err)
+}
+
+// receive reads the uploaded file, and calls work. The request counts towards admission.Uploads until the response has
+// been written, which also bounds the memory of responses that clients don't read.
+func (i *importRoutes) receive(ctx context.Context, x *exchange, work func(imports.Request) error) error {
 	// Uploading, comparing and importing each have their own timeout, and together they can exceed the server's
 	// WriteTimeout. So remove the write deadline until the response is ready.
 	connection := http.NewResponseController(x.writer)
 	_ = connection.SetWriteDeadline(time.Time{})
-	limitWriting := func() { _ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) }
-	defer limitWriting()
+	defer func() { _ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) }()
 
 	touched := make(touchedContacts)
 	defer touched.addTo(x)
@@ -76,15 +108,13 @@ func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports
 	x.isRead = true
 
 	verify := func(ctx context.Context) error { return i.authenticator.verifyAgain(ctx, x) }
-	answer, err := work(imports.Request{User: user, Pass: &x.pass, File: file, Query: x.query, Verify: verify, Audit: touched.add})
+	err = work(imports.Request{User: user, Pass: &x.pass, File: file, Query: x.query, Verify: verify, Audit: touched.add})
 	if dems.CodeOf(err) != dems.Unauthenticated {
 		// verifyAgain sets this header when the token expires. If that happens in the middle of an import, the error is
 		// Indeterminate instead of Unauthenticated, so the header doesn't belong in the response.
 		x.header.Del("Www-Authenticate")
 	}
-
-	limitWriting()
-	return x.answer(answer, err)
+	return err
 }
 
 // touchedContacts has the IDs of the contacts that an import has read or changed, by what it has done with them.
@@ -128,7 +158,7 @@ func (i *importRoutes) check(ctx context.Context, x *exchange) (dems.UserID, err
 		return dems.UserID{}, err
 	}
 	if !user.IsManager() { // if authentication is off, the role hasn't been checked yet
-		return dems.UserID{}, dems.Errorf(dems.ForbiddenRole, "Only managers can import files.")
+		return dems.UserID{}, dems.Errorf(dems.ForbiddenRole, "Only managers can upload files.")
 	}
 	return user, imports.CheckHead(x.request)
 }

@@ -53,7 +53,7 @@ func (r *response) showShared(body []byte) {
 	r.header["Content-Type"], r.output = jsonTypes, slices.Clip(body)
 }
 
-// setLength announces the length of an NDJSON body, in both Content-Length and Dems-Length. A proxy may drop
+// setLength announces the length of a body that is not JSON, in both Content-Length and Dems-Length. A proxy may drop
 // Content-Length, and then deliver a truncated response as if it were complete. Proxies do forward Dems-Length, so
 // clients can still detect the truncation.
 func (r *response) setLength(bytes int64) {

@@ -66,7 +66,7 @@ type route struct {
 // onlyReads reports whether the route changes nothing.
 func (r *route) onlyReads() bool {
 	return r.method == http.MethodGet || r.path == qrCodesPath || r.path == qrScansPath || r.path == ticketSearchesPath ||
-		r.path == contactSearchesPath
+		r.path == contactSearchesPath || r.path == workbooksPath
 }
 
 const eventsPath = "/v1/events"

@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// A guard is an apostrophe that keeps a spreadsheet from treating text as a formula. The console writes the same guards,
-// in manager/sheet.js.
+// A guard is an apostrophe that keeps a spreadsheet from treating text as a formula.
 
 // needsGuard reports whether text is written to CSV with a leading apostrophe.
 func needsGuard(text string) bool {

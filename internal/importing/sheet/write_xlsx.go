@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -25,15 +26,18 @@ type workbookWriter struct {
 	rowsPerSheet int
 	stream       *excelize.StreamWriter
 	sheets, row  int
+	pause        func() // is called regularly while the file is compressed
 }
 
-func newWorkbookWriter(target io.Writer, title string, columns []outputColumn, rowsPerSheet int) (*workbookWriter, error) {
+func newWorkbookWriter(
+	target io.Writer, title string, columns []outputColumn, rowsPerSheet int, options ...excelize.Options,
+) (*workbookWriter, error) {
 	const textFormat = 49 // with it a cell stays text when somebody edits it
 
 	w := &workbookWriter{
-		target: target, file: excelize.NewFile(), title: title, columns: columns, rowsPerSheet: rowsPerSheet,
+		target: target, file: excelize.NewFile(options...), title: title, columns: columns, rowsPerSheet: rowsPerSheet, pause: func() {},
 	}
-	w.file.SetZipWriter(func(buffer io.Writer) excelize.ZipWriter { return underscoreArchive{zip.NewWriter(buffer)} })
+	w.file.SetZipWriter(func(buffer io.Writer) excelize.ZipWriter { return underscoreArchive{zip.NewWriter(buffer), w.pause} })
 
 	err := w.file.SetAppProps(&excelize.AppProperties{Application: application})
 	if err == nil {
@@ -66,17 +70,37 @@ func (w *workbookWriter) startSheet() (err error) {
 		return err
 	}
 
+	headings := make([]any, len(w.columns))
+	for i, c := range w.columns {
+		headings[i] = c.name
+	}
+
 	w.row = 0
-	return w.writeRow(func(_ int, c outputColumn) any { return c.name })
+	return w.writeValues(headings)
+}
+
+// ExceedsCell reports whether text is too long for a cell of a workbook. excelize would silently truncate it.
+func ExceedsCell(text string) bool {
+	return len(text) > excelize.TotalCellChars && len(utf16.Encode([]rune(text))) > excelize.TotalCellChars
 }
 
 func (w *workbookWriter) write(cells []string) error {
-	for i, text := range cells { // excelize would silently truncate a text that is too long
-		if len(text) > excelize.TotalCellChars && len(utf16.Encode([]rune(text))) > excelize.TotalCellChars {
-			return fmt.Errorf("the column %s of %s is too long for a cell of a workbook; use --format csv", w.columns[i].name, cells[0])
+	values := make([]any, len(w.columns))
+	for i, c := range w.columns {
+		switch text := cells[i]; {
+		case ExceedsCell(text):
+			return fmt.Errorf("the column %s of %s is too long for a cell of a workbook; use --format csv", c.name, cells[0])
+		case c.isNumber && text != "" && !strings.Contains(text, Following):
+			values[i], _ = strconv.Atoi(text)
+		default:
+			values[i] = text
 		}
 	}
+	return w.writeValues(values)
+}
 
+// writeValues adds a row of strings, numbers and nils. It overwrites values.
+func (w *workbookWriter) writeValues(values []any) error {
 	if w.row == w.rowsPerSheet {
 		if err := w.stream.Flush(); err != nil {
 			return err
@@ -86,23 +110,13 @@ func (w *workbookWriter) write(cells []string) error {
 		}
 	}
 
-	return w.writeRow(func(i int, c outputColumn) any {
-		text := cells[i]
-		switch {
-		case text == "":
-			return nil
-		case c.isNumber && !strings.Contains(text, Following):
-			number, _ := strconv.Atoi(text)
-			return number
+	for i, value := range values {
+		switch text, isText := value.(string); {
+		case isText && text == "":
+			values[i] = nil // a spreadsheet would count an empty text as a filled cell
+		case isText:
+			values[i] = excelize.Cell{StyleID: w.textStyle, Value: escapeCell(text)}
 		}
-		return excelize.Cell{StyleID: w.textStyle, Value: escapeCell(text)}
-	})
-}
-
-func (w *workbookWriter) writeRow(value func(int, outputColumn) any) error {
-	values := make([]any, len(w.columns))
-	for i, c := range w.columns {
-		values[i] = value(i, c)
 	}
 
 	w.row++
@@ -135,15 +149,28 @@ func escapeCell(text string) string {
 	return strings.ReplaceAll(notInXML.Replace(text), "_", hiddenUnderscore)
 }
 
-type underscoreArchive struct{ *zip.Writer }
+type underscoreArchive struct {
+	*zip.Writer
+	pause func()
+}
 
 func (a underscoreArchive) Create(name string) (io.Writer, error) {
 	part, err := a.Writer.Create(name)
-	return underscoreWriter{part}, err
+	return underscoreWriter{part, a.pause}, err
 }
 
-type underscoreWriter struct{ part io.Writer }
+type underscoreWriter struct {
+	part  io.Writer
+	pause func()
+}
 
+// Write works in pieces, because data can be a whole sheet.
 func (w underscoreWriter) Write(data []byte) (int, error) {
-	return w.part.Write(bytes.ReplaceAll(data, []byte(hiddenUnderscore), []byte("_")))
+	for piece := range slices.Chunk(data, 32<<10) {
+		if _, err := w.part.Write(bytes.ReplaceAll(piece, []byte(hiddenUnderscore), []byte("_"))); err != nil {
+			return 0, err
+		}
+		w.pause()
+	}
+	return len(data), nil
 }

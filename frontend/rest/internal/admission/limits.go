@@ -142,7 +142,7 @@ var Limits = [limitCount]Row{
 	Handshakes: {What: "TLS handshakes", All: 8 * runtime.GOMAXPROCS(0), Patience: 25 * time.Second},
 }
 
-const importAdvice = "Retry this request later, or use demsctl import"
+const importAdvice = "Retry this request later, or use demsctl"
 
 // These say in an error message whether Row.All or Row.One was exceeded.
 const ofAll, ofCaller = "this front end", "one caller"

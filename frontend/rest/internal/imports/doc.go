@@ -1,4 +1,5 @@
-// Package imports previews and imports the spreadsheets that managers upload.
+// Package imports previews and imports the spreadsheets that managers upload. It also turns the tables that they download
+// into workbooks, within the same limits.
 //
 // It owns the limits on uploads, the reports, and the token that ties an import to its preview. Package sheet reads the
 // file, and package importer compares it with the cluster and sends the changes, as for demsctl import.

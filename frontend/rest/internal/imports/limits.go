@@ -34,6 +34,13 @@ const (
 	addressesAtOnce = cluster.MaxQueries / 2
 )
 
+// These limit a table that becomes a workbook. They allow for a list of 100,000 tickets. The workbook's XML is built in
+// memory, from the text and about 60 bytes for each cell, so it needs no more than an import.
+const (
+	maxTableBytes = 20 << 20
+	maxTableCells = 1_200_000
+)
+
 // These limit the size of a report.
 const (
 	maxListed     = 100 // listed changes; updates and other changes are counted separately

@@ -45,7 +45,7 @@ func ReadFile(request *http.Request, connection *http.ResponseController) ([]byt
 		return nil, errFileSize()
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, api.Malformed("The file did not arrive in time: an upload can take at most %v, and can pause for at most %v. "+
-			"Send the file again, or use demsctl import.", UploadTimeout, StallTimeout)
+			"Send the file again, or use demsctl.", UploadTimeout, StallTimeout)
 	case err != nil:
 		return nil, api.Malformed("The file ended early, or its length does not match the Content-Length header. Send it again.")
 	}
