@@ -35,9 +35,9 @@ func testPageArchives(t *testing.T, p *consoleProxy) {
 	w.clickOn("[name=fate][value=archive]")
 	w.shows("No tickets were checked in for this event.")
 	w.has(1, "[data-do=remove]:disabled")
-	w.click("Download the guest list (CSV)")
+	w.click("Download the guest list (Excel)")
 	// After the event and the customer, the row has the order's ID, two empty cells and the ticket's number.
-	if list := w.nextDownload(); !strings.Contains(list, "seminar,TOR:gala,2025-05-10,Gala,TORC:ann,1,,,1,") {
+	if list := w.nextTableText(); !strings.Contains(list, "seminar,TOR:gala,2025-05-10,Gala,TORC:ann,1,,,1,") {
 		t.Errorf("the list is\n%s", list)
 	}
 
@@ -47,8 +47,8 @@ func testPageArchives(t *testing.T, p *consoleProxy) {
 	w.click("Archive event with 1 ticket")
 	w.has(1, "[data-do=remove]:disabled")
 
-	w.click("Download the guest list (CSV)")
-	if list := w.nextDownload(); !strings.Contains(list, "TORC:bob") {
+	w.click("Download the guest list (Excel)")
+	if list := w.nextTableText(); !strings.Contains(list, "TORC:bob") {
 		t.Errorf("the second list is\n%s", list)
 	}
 	w.click("Archive event")

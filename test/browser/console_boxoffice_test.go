@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -81,7 +82,7 @@ func (w *window) captureDownloads() {
 	w.t.Helper()
 	evaluate[bool](w, `window.files = [];
 	  URL.createObjectURL = (blob) => {
-	    blob.arrayBuffer().then((bytes) => files.push(new TextDecoder('utf-8', {ignoreBOM: true}).decode(bytes)));
+	    blob.arrayBuffer().then((bytes) => files.push([...new Uint8Array(bytes)]));
 	    return 'blob:caught';
 	  };
 	  HTMLAnchorElement.prototype.click = () => {};
@@ -92,7 +93,11 @@ func (w *window) captureDownloads() {
 func (w *window) nextDownload() string {
 	w.t.Helper()
 	w.waitUntil(`files.length > 0`)
-	return evaluate[string](w, `files.shift()`)
+	content, err := hex.DecodeString(evaluate[string](w, `files.shift().map((byte) => byte.toString(16).padStart(2, 0)).join('')`))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return string(content)
 }
 
 // testPageWaitsForOffer takes a customer through a waiting list, in a browser whose clock is years off.

@@ -171,8 +171,8 @@ func testPageManagerWithCustomIDs(t *testing.T, p *consoleProxy) {
 	w.clickOn(fmt.Sprintf("[value=%q]", hamlet))
 	w.captureDownloads()
 	w.clickOn(doorListButton)
-	file := w.nextDownload()
-	if !strings.Contains(file, "\r\n"+longCustomer+",TOR:hamlet-0520,play,Hamlet\r\n") {
+	file := w.nextTableText()
+	if !strings.Contains(file, "\n"+longCustomer+",TOR:hamlet-0520,play,Hamlet\n") {
 		t.Errorf("the door list is\n%s", file)
 	}
 

@@ -224,8 +224,8 @@ func testPageNamesLongList(t *testing.T, p *consoleProxy) {
 	t.Logf("%d guests are sorted and shown after %s", guests, time.Since(began))
 	w.fill("[data-change=sheetPart]", "2000") // the second part
 	w.showsIn(reportTable+" tbody tr", "Lee 2001\t")
-	w.click("Download (CSV)")
-	if names := strings.Count(w.nextDownload(), ",Lee "); names != guests {
+	w.click(downloadButton)
+	if names := strings.Count(w.nextTableText(), ",Lee "); names != guests {
 		t.Errorf("the file has %d names, want %d", names, guests)
 	}
 }

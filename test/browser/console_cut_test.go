@@ -58,6 +58,15 @@ func testPageCutDoorList(t *testing.T, p *consoleProxy) {
 	expectOnlyWholeFiles(t, p, w, "GET .*/bookings.limit=1000", doorListButton)
 }
 
+func testPageCutWorkbook(t *testing.T, p *consoleProxy) {
+	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 2})
+	w := p.open("TORM0001", desktopWidth)
+	w.clickOn("[data-do=choose]")
+	w.has(1, doorListButton)
+
+	expectOnlyWholeFiles(t, p, w, "POST /v1/workbooks", doorListButton)
+}
+
 func testPageCutBackup(t *testing.T, p *consoleProxy) {
 	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 1})
 	w := p.open(noUser, desktopWidth)

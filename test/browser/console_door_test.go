@@ -174,11 +174,11 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 	w.shows("0 of 4 inside")
 
 	w.scan(second[0])
-	w.showsScanResult("ticket 3 · TORC:alice · Talk 027")
+	w.showsScanResult("ticket 3 · alice · Talk 027")
 	w.scan(other)
 	w.showsScanResult("This ticket is for another event.")
 	w.scan(first[0])
-	w.showsScanResult("ticket 1 · TORC:alice · Talk 007")
+	w.showsScanResult("ticket 1 · alice · Talk 007")
 	w.shows("2 of 4 inside")
 	w.auditLayouts("door-several", "body")
 	w.click("Undo check-in of ticket 3")

@@ -226,11 +226,11 @@ func testPageEventLists(t *testing.T, p *consoleProxy) {
 // expectDoorList reads a door list as demsctl import does.
 func expectDoorList(t *testing.T, text string, want []string) {
 	t.Helper()
-	if !strings.HasPrefix(text, "\ufeff") || strings.Count(text, `,"'=1+1 <script> Café ""Zoë"";`) != len(want) {
-		t.Errorf("the door list lacks its BOM, or the apostrophe that keeps its title from being a formula:\n%s", text)
+	if table := tableText(tableIn(t, text)); strings.Count(table, ","+awkwardTitle) != len(want) {
+		t.Errorf("the door list lacks the exact title in some rows:\n%s", table)
 	}
 
-	file, err := sheet.Open(t.Context(), strings.NewReader(text), "door.csv", "")
+	file, err := sheet.Open(t.Context(), strings.NewReader(text), "door.xlsx", "")
 	if err != nil {
 		t.Fatal(err)
 	}

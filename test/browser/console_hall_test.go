@@ -245,9 +245,9 @@ func testPageManagersPlaces(t *testing.T, p *consoleProxy) {
 	p.cancelBooking(bob, concert)
 	w.click("Import")
 	w.shows("Drop a programme")
-	w.dropText("door.csv", file)
+	w.dropDownload("door.xlsx", file)
 	w.click("Import 1 row")
-	w.shows("Imported door.csv: 1 new booking.")
+	w.shows("Imported door.xlsx: 1 new booking.")
 	p.expectExported(`"place":"Stalls/A/7"`, 1)
 }
 
@@ -451,6 +451,21 @@ func testPageReseats(t *testing.T, p *consoleProxy) {
 	w.shows("TORC:ann\t1\tStalls, row B, seat 1\tStalls, row B, seat 8")
 	w.has(3, reportTable+" tbody tr") // all three tickets have moved
 	w.auditLayouts("hall-reprints", "body")
+
+	// A colleague moves the guest again while the list, and then the tickets, are on the screen.
+	reseat := func(place string) {
+		p.mustSend("TORM0002", http.MethodPut, "/v1/tickets/1/place", fmt.Sprintf(`{"place":%q}`, place))
+	}
+	reseat("Stalls/B/7")
+	if paper := w.printOut("Print"); !strings.Contains(paper, "Stalls, row B, seat 7") {
+		t.Errorf("the printed list lacks the last move:\n%s", paper)
+	}
+	w.click("Show the new tickets")
+	w.has(3, soldTicketQR)
+	reseat("Stalls/B/8")
+	if paper := w.printOut("Print the tickets"); !strings.Contains(paper, "Stalls, row B, seat 8") {
+		t.Errorf("the printed tickets lack the last move:\n%s", paper)
+	}
 
 	// The guests move to a second concert, at which the seat of TORC:other is blocked.
 	p.putEvent(concert+"-2", eventFields{"title": "Concert", "date": "2033-05-16", "plan": "TOR:main", "seatsPerCustomer": 6,

@@ -219,9 +219,9 @@ func managerCountsSeats(p *consoleProxy, w *window) {
 	w.has(6, bookedSeatRow) // Alice's four seats and Bob's two
 	w.captureDownloads()
 	w.clickOn(doorListButton)
-	file := w.nextDownload()
-	const rows = "title,seats,category,orderID\r\nMTLC:alice,TOR:opera-0520,seminar,Tosca,3,stalls,\r\n" +
-		"MTLC:alice,TOR:opera-0520,seminar,Tosca,1,box,a|1\r\nTORC:bob,TOR:opera-0520,seminar,Tosca,2,stalls,3\r\n"
+	file := w.nextTableText()
+	const rows = "title,seats,category,orderID\nMTLC:alice,TOR:opera-0520,seminar,Tosca,3,stalls,\n" +
+		"MTLC:alice,TOR:opera-0520,seminar,Tosca,1,box,a|1\nTORC:bob,TOR:opera-0520,seminar,Tosca,2,stalls,3\n"
 	if !strings.HasSuffix(file, rows) {
 		w.t.Errorf("the door list is\n%s", file)
 	}

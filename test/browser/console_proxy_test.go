@@ -57,7 +57,7 @@ type consoleProxy struct {
 
 	mu     sync.Mutex
 	faults map[string]proxyFault // by a regular expression for "METHOD /path?query"
-	writes []string              // the idempotency key of each request that is not a GET or a search for contacts
+	writes []string              // the idempotency key of each request that is not a GET, a search for contacts or a download
 }
 
 func startConsoleProxy(t *testing.T, browser context.Context, config rest.Config) *consoleProxy {
@@ -98,7 +98,7 @@ func (p *consoleProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (p *consoleProxy) record(r *http.Request) proxyFault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if r.Method != http.MethodGet && r.URL.Path != "/v1/contact-searches" {
+	if r.Method != http.MethodGet && r.URL.Path != "/v1/contact-searches" && r.URL.Path != "/v1/workbooks" {
 		p.writes = append(p.writes, r.Header.Get("Idempotency-Key"))
 	}
 
@@ -381,7 +381,8 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"contacts: long list", testPageNamesLongList},
 		{"long name", testPageBooksForLongName},
 		{"names read back", testPageReadsNamesBack},
-		{"guarded names", testPageGuardsNames},
+		{"unread name", testUnreadNameIsNoWalkIn},
+		{"fresh lists", testListsAreReadAfresh},
 		{"printed guest list", testPagePrintsGuestList},
 		{"remembered ticket types", testPageRemembersTypes},
 		{"evening", testPageInTheEvening},
@@ -426,6 +427,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"moved guests", testPageMovesGuests},
 		{"cut changes", testPageCutChanges},
 		{"cut door list", testPageCutDoorList},
+		{"cut workbook", testPageCutWorkbook},
 		{"cut backup", testPageCutBackup},
 		{"checksum", testPageChecksum},
 		{"replacements", testPageExplainsReplacements},

@@ -120,7 +120,7 @@ func testPageMovesGuests(t *testing.T, p *consoleProxy) {
 	}
 	p.putEvent(opera, eventFields{"categories": map[string]int{"stalls": 7, "box": 2}})
 	p.bookOrder(visitor, "1", orderItem(opera, 1, "stalls"))
-	p.bookOrder("TORC:bob", "-2", orderItem(opera, 1, "box")) // in CSV, this ID needs an apostrophe, or it is a formula
+	p.bookOrder("TORC:bob", "-2", orderItem(opera, 1, "box")) // this ID must stay text in a spreadsheet
 
 	w := p.open("TORM0001", desktopWidth)
 	w.clickOn(calendarEvent)
@@ -133,8 +133,8 @@ func testPageMovesGuests(t *testing.T, p *consoleProxy) {
 	w.shows("Guests to tell")
 	w.auditLayouts("refunds", "body")
 	w.captureDownloads()
-	w.click("Download (CSV)")
-	if file := w.nextDownload(); !strings.HasSuffix(file, "Cause\r\nTORC:bob,'-2,1 box,2,the other event does not have their seat category\r\n") {
+	w.click(downloadButton)
+	if file := w.nextTableText(); !strings.HasSuffix(file, "Cause\nTORC:bob,-2,1 box,2,the other event does not have their seat category\n") {
 		t.Errorf("the list is\n%s", file)
 	}
 

@@ -32,6 +32,7 @@ func TestOfflineDoor(t *testing.T) {
 		"outage":                  testDoorInOutage,
 		"guests turned away":      testDoorTurnsAway,
 		"undo beside a slow scan": testDoorUndoesBesideSlowScan,
+		"transferred tickets":     testDoorNamesOnlyKnownGuests,
 		"sign-in":                 testDoorOutlastsSignIn,
 		"sign-out":                testDoorAsksBeforeSignOut,
 		"ended database":          testDoorWithEndedDatabase,

@@ -111,22 +111,22 @@ func testManagerDownloadsNames(t *testing.T, p *consoleProxy) {
 
 	const wholeList = "GET .*/bookings.limit=1000"
 	p.on(wholeList, answerHTML(http.StatusBadGateway))
-	w.click("Export names (CSV)")
+	w.click("Export names (Excel)")
 	w.showsIn(failureNote, "no file was saved")
 	w.waitUntil(`files.length === 0`)
 
 	p.on(wholeList, passOn)
-	w.click("Export names (CSV)")
-	file := w.nextDownload()
-	const sortedByName = "TORC:2,2,☐,Ann Lee,ann@example.org\r\nTORC:1,1,☐,Zoë Roy,zoe@example.org\r\n"
+	w.click("Export names (Excel)")
+	file := w.nextTableText()
+	const sortedByName = "TORC:2,2,,Ann Lee,ann@example.org\nTORC:1,1,,Zoë Roy,zoe@example.org\n"
 	if !strings.HasSuffix(file, sortedByName) {
 		t.Errorf("the file is\n%s\nwant it to end with\n%s", file, sortedByName)
 	}
 	w.has(0, failureNote)
 
 	w.click("Print the guest list")
-	w.click("Download (CSV)")
-	if printable := w.nextDownload(); printable != file {
+	w.click(downloadButton)
+	if printable := w.nextTableText(); printable != file {
 		t.Errorf("the printable list saves\n%s\nwant the same as the panel:\n%s", printable, file)
 	}
 }

@@ -3,7 +3,6 @@
 package browser
 
 import (
-	"encoding/csv"
 	"fmt"
 	"slices"
 	"strings"
@@ -184,18 +183,16 @@ func managerPrintsNames(w *window, guests []person) {
 
 func managerExportsNames(w *window, guests []person) {
 	w.captureDownloads()
-	w.click("Download (CSV)")
-	rows, err := csv.NewReader(strings.NewReader(w.nextDownload())).ReadAll()
-	harness.MustSucceed(w.t, err)
+	w.click(downloadButton)
+	rows := w.nextTable()
 
 	var got, want []string
 	for _, row := range rows[1:] {
 		cell := func(heading string) string { return row[slices.Index(rows[0], heading)] }
-		got = append(got, fmt.Sprintln(cell("Name"), cell("Email"), cell("Checked in") != "☐"))
+		got = append(got, fmt.Sprintln(cell("Name"), cell("Email"), cell("Checked in") != ""))
 	}
 	for _, guest := range guests {
-		asText := strings.ReplaceAll(guest.name(), "=", "'=") // the apostrophes keep a spreadsheet from running a formula
-		want = append(want, fmt.Sprintln(asText, guest.email, guest.last == "Aaberg"))
+		want = append(want, fmt.Sprintln(guest.name(), guest.email, guest.last == "Aaberg"))
 	}
 	slices.Sort(got)
 	slices.Sort(want)

@@ -157,11 +157,11 @@ func managerDownloadsWaitingList(w *window) {
 	w.retryScript(shortenWaitlistPages)
 	w.retryScript(`performance.clearResourceTimings()`)
 	w.clickOn("[data-do=saveWaitlist]")
-	want := regexp.MustCompile("^\ufeffeventType,eventID,date,title,customerID,status,position,heldUntil,seats,category,name,email\r\n" +
-		`seminar,TOR:pottery,2093-06-12,Pottery,TORC:eve,waiting,1,,1,,"Eve;'=Late",eve@example.org\r\n` +
-		`.*,TORC:gus,waiting,2,,1,.*\r\n` +
-		`.*,TORC:fay,pending,,\d{4}-[^,]+,1,.*\r\n$`)
-	if got := w.nextDownload(); !want.MatchString(got) {
+	want := regexp.MustCompile("^eventType,eventID,date,title,customerID,status,position,heldUntil,seats,category,name,email\n" +
+		`seminar,TOR:pottery,2093-06-12,Pottery,TORC:eve,waiting,1,,1,,Eve;=Late,eve@example.org\n` +
+		`.*,TORC:gus,waiting,2,,1,.*\n` +
+		`.*,TORC:fay,pending,,\d{4}-[^,]+,1,.*\n$`)
+	if got := w.nextTableText(); !want.MatchString(got) {
 		w.t.Errorf("got the file %q, want %s", got, want)
 	}
 	w.waitUntil(`performance.getEntriesByType('resource').some(({name}) => /waits\?.*after=/.test(name))`) // a second page was read

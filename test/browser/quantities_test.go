@@ -166,8 +166,8 @@ func testPageNamesGuests(t *testing.T, p *consoleProxy) {
 	for _, cell := range []string{"王芳 TORC:_mtn_ptf\t", "Walk-in TORC:walk-in-tgrs5dkn4s\t", "\nTORC:john_doe\t"} {
 		w.shows(cell)
 	}
-	w.click("Download (CSV)")
-	if file := w.nextDownload(); !strings.Contains(file, "\nTORC:_mtn_ptf,") {
+	w.click(downloadButton)
+	if file := w.nextTableText(); !strings.Contains(file, "\nTORC:_mtn_ptf,") {
 		t.Errorf("the file lacks the plain ID: %s", file)
 	}
 }

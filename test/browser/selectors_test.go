@@ -36,7 +36,7 @@ const (
 	reportTable       = ".roll"      // a printable list, such as that of guests or refunds
 	counterSeatsField = "#sell0"     // the first number of seats in a sale
 	soldTicketQR      = ".handout .qr"
-	doorListButton    = "[data-do=door]" // downloads the bookings as CSV
+	doorListButton    = "[data-do=door]" // downloads the bookings as a workbook
 	unsentEmails      = ".untold"
 )
 

@@ -163,24 +163,24 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	w.captureDownloads()
 	w.click("Print the guest list")
 	w.shows("Stalls, row B, seat 1\t<b>")
-	w.click("Download (CSV)")
-	if file := w.nextDownload(); !strings.Contains(file, ",'=1+1,") {
+	w.click(downloadButton)
+	if file := w.nextTableText(); !strings.Contains(file, ",=1+1,") {
 		t.Errorf("the guest list has a formula, or no type: %s", file)
 	}
 	w.click("Back")
 	w.clickOn(doorListButton)
 	file := w.nextDownload()
-	if !strings.Contains(file, ",'=1+1\r\n") {
-		t.Errorf("the door list has a formula, or no type: %s", file)
+	if table := tableText(tableIn(t, file)); !strings.Contains(table, ",=1+1\n") {
+		t.Errorf("the door list has a formula, or no type: %s", table)
 	}
 
 	p.cancelBooking("TORC:bob", concert)
 	w.click("Import")
 	w.shows("Drop a programme")
-	w.dropText("door.csv", file)
+	w.dropDownload("door.xlsx", file)
 	w.shows("1 × Adult, 1 × <b>")
 	w.click("Import 2 rows") // one for each category
-	w.shows("Imported door.csv: 2 new bookings.")
+	w.shows("Imported door.xlsx: 2 new bookings.")
 	p.expectExported(`"ticketType":"=1+1"`, 1)
 
 	w.click("Door")

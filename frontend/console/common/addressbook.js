@@ -4,7 +4,7 @@ import {isolated} from './bidi.js';
 import {Failure, asFailure} from './failure.js';
 import {cityOf, nameIn, patterns} from './ids.js';
 import {Markup, changed, html} from './markup.js';
-import {guestName, walkIn, whoIs} from './names.js';
+import {guestName, spelledName, walkIn, whoIs} from './names.js';
 import {loaded} from './parts.js';
 import {isIdle, paces, poll} from './polling.js';
 
@@ -108,10 +108,18 @@ export class AddressBook {
     return isAwaited ? '…' : contact?.name ?? contact?.email ?? '';
   }
 
+  /**
+   * nameInID returns what to call a customer who has no label. It says "Walk-in" only if there is certainly no contact.
+   * @param {string} id
+   */
+  nameInID(id) {
+    return this.knows(id) ? guestName(id) : spelledName(id);
+  }
+
   /** @param {string} id */
   #inSentence(id) {
     const label = this.labelOf(id);
-    if (!label && walkIn.test(nameIn(id))) {
+    if (!label && this.knows(id) && walkIn.test(nameIn(id))) {
       return `${guestName(id)} (${id})`; // only the ID tells one walk-in from another
     }
     const encodedName = id.includes('_') && guestName(id);
@@ -129,6 +137,16 @@ export class AddressBook {
    */
   async reload(id) {
     this.#known.delete(id);
+    await this.#restart();
+  }
+
+  /** refresh reads all contacts on the screen again. */
+  async refresh() {
+    this.#readAt = 0;
+    await this.#restart();
+  }
+
+  async #restart() {
     this.#reading?.abort();
     this.#reading = undefined;
     await this.#update();

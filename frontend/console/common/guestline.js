@@ -1,7 +1,6 @@
 // A customer in the lists of an event.
 
 import {html} from './markup.js';
-import {guestName} from './names.js';
 
 /**
  * guestLine names a customer, as a button that opens all that the customer has. The address tells namesakes apart.
@@ -13,7 +12,7 @@ export function guestLine({addressBook}, customerID, facts) {
   const words = facts.filter(Boolean).join(', ');
   const contact = addressBook.of(customerID);
   const label = addressBook.labelOf(customerID);
-  const nameInID = !label && guestName(customerID);
+  const nameInID = !label && addressBook.nameInID(customerID);
   return html`
     <span>${nameInID && html`<b><bdi>${nameInID}</bdi></b> `}<button type="button" class="guest ${nameInID && 'id'}"
       data-do="guest" value="${customerID}"

@@ -73,6 +73,14 @@ export class Load {
   }
 
   /**
+   * keep is like follow, but also retries after a refresh has failed.
+   * @param {AbortSignal} signal
+   */
+  keep(signal) {
+    this.watch(paces.retry, signal, () => !this.failure);
+  }
+
+  /**
    * once retries until it has an answer, and starts again whenever the question changes, until signal aborts. To update
    * an answer, call refresh.
    * @param {AbortSignal} signal

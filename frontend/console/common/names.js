@@ -15,13 +15,22 @@ const hashed = /(_[0-9a-z]{0,4})?-?\.[0-9a-z]{4,7}$/;
 const shortestHashed = 61;
 
 /**
- * guestName returns the name in an ID. It is empty for an ID that is not a name, such as a number.
+ * guestName is like spelledName, but calls a customer of the counter a walk-in. That is true only if they have no
+ * contact, because the counter gives named guests the same kind of ID.
  * @param {string} id
  */
 export function guestName(id) {
+  return isOwn(id) && walkIn.test(nameIn(id)) ? t('ticket.walkIn') : spelledName(id);
+}
+
+/**
+ * spelledName returns the name in an ID. It is empty for an ID that is not a name, such as a number.
+ * @param {string} id
+ */
+export function spelledName(id) {
   const own = isOwn(id) ? nameIn(id) : '';
   if (walkIn.test(own)) {
-    return t('ticket.walkIn');
+    return '';
   }
 
   const whole = own.length >= shortestHashed ? own.replace(hashed, '') : own;

@@ -5,7 +5,7 @@ import {placeWords} from './hall.js';
 import {t} from './language.js';
 import {Load} from './load.js';
 import {html} from './markup.js';
-import {guestName} from './names.js';
+import {spelledName} from './names.js';
 import {loaded} from './parts.js';
 import {seatCount} from './seats.js';
 import {summary} from './summary.js';
@@ -84,7 +84,7 @@ export class Passes {
     const position = tickets.indexOf(ticket) + 1;
     const share = tickets.length > 1 ? t('ticket.share', {position, total: tickets.length}) : seatCount(1);
     const label = this.session.ownName || this.session.addressBook?.labelOf(customer);
-    const name = label || guestName(customer);
+    const name = label || (this.session.addressBook?.nameInID(customer) ?? spelledName(customer));
     const showsID = !label && !(name && customer.includes('_')); // nobody can read a name that is encoded in an ID
     const ids = this.session.hidesIDs ? [] : [orderID && t('order.named', {id: orderID}), showsID && customer];
     const numbers = [t('ticket.number', {number: String(ticket.ticket)}), ...ids];

@@ -6,7 +6,7 @@ import {when} from '../common/dates.js';
 import {placeWords} from '../common/hall.js';
 import {codeLength} from '../common/ids.js';
 import {html} from '../common/markup.js';
-import {whoIs} from '../common/names.js';
+import {spelledName} from '../common/names.js';
 import {clock, count, day, eventOf, keyOf} from '../common/words.js';
 import {canUndo, isInside, lastAdmission, laterThan, nameOf} from './rules.js';
 import {eventAsked, hasPassed, isEffect, isTurnedAway, ticketOf} from './scan.js';
@@ -143,11 +143,11 @@ function isChecking({scans}, scan) {
 }
 
 /**
- * factsOf returns what distinguishes a scan from the others: Scan 12 · ticket 812 · TORC:alice.
+ * factsOf returns what distinguishes a scan from the others: Scan 12 · ticket 812 · Zoë Roy.
  * @param {Station} station
  * @param {Scan} scan
  */
-export function factsOf({setup, events, clock: doorClock}, scan) {
+export function factsOf({session, setup, events, clock: doorClock}, scan) {
   const {ticket, customerID, event: key = eventAsked(scan)} = ticketOf(scan);
   const event = events.find((other) => keyOf(other) === key) ?? eventOf(key);
   const namesEvent = (ticket || scan.request.all) && (events.length !== 1 || keyOf(events[0]) !== key);
@@ -155,9 +155,24 @@ export function factsOf({setup, events, clock: doorClock}, scan) {
     `Scan ${scan.number}`,
     scan.state === 'open' && sinceOf(scan.time, doorClock.now()),
     ticket && `ticket ${ticket}`,
-    customerID && whoIs(customerID),
+    customerID && isolated(guestOf(session, customerID)),
     namesEvent && [...new Set([headingOf(setup, event), when(event) || event.eventID])].join(', '),
   ].filter(Boolean).join(' · ');
+}
+
+/**
+ * guestOf returns a customer's name if it is certain, and otherwise nothing. Only a manager can read contacts, and only
+ * with a network. Without them, an ID doesn't say who the guest is: a "walk-in" may have a name, and the name that an
+ * ID spells may have been corrected.
+ * @param {import('../common/session.js').Session} session
+ * @param {string} customerID
+ */
+function guestOf({addressBook}, customerID) {
+  const contact = addressBook.of(customerID);
+  if (contact) {
+    return contact.name ?? contact.email;
+  }
+  return addressBook.knows(customerID) ? spelledName(customerID) : '';
 }
 
 /**
@@ -290,7 +305,8 @@ function rejectionAnswer(station, scan, outcome) {
     }
     case 'not_listed': {
       const title = `Not on the list of ${sinceOf(ruling?.listTime ?? 0, station.clock.now())}`;
-      return {kind: 'used', title, text: 'The ticket may be cancelled, forged, for another event, or sold since then.'};
+      const text = 'The ticket may be cancelled, forged, for another event, or sold or transferred since then.';
+      return {kind: 'used', title, text};
     }
     case 'wrong_event': {
       const rightEvent = result?.rightEvent ? labelOf(station.setup, result.rightEvent) : '';
@@ -339,12 +355,12 @@ function layoutHint({wasTyped, scans}, scan) {
 /** @param {Scan} scan */
 function whyUnknown({request: {code, ticket}}) {
   if (ticket !== undefined) {
-    return `There is no ticket ${ticket}. It may have been cancelled or replaced.`;
+    return `There is no ticket ${ticket}. It may have been cancelled, replaced or transferred.`;
   }
   if (code !== undefined && code.length !== codeLength) {
     return `That is not a ticket code. It has ${count(code.length, 'character')}, but ticket codes have ${codeLength}.`;
   }
-  return 'Ticket not found. It was cancelled or replaced, or the code is mistyped or forged.';
+  return 'Ticket not found. It was cancelled, replaced or transferred, or the code is mistyped or forged.';
 }
 
 /**

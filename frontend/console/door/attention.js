@@ -60,7 +60,7 @@ function causeOf({clock}, {result}) {
     case 'other_check_in':
       return ['This ticket has another check-in.', `The check-in ${other()} was left unchanged.`];
     case 'unknown_ticket':
-      return ['This ticket is not valid.', 'It was cancelled or replaced, or the code is mistyped or forged.'];
+      return ['This ticket is not valid.', 'It was cancelled, replaced or transferred, or the code is wrong.'];
     case 'wrong_event':
       return ['This ticket is for another event.', result.rightEvent?.title ?? result.rightEvent?.eventID];
     case 'event_not_found':

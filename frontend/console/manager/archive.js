@@ -2,13 +2,12 @@
 
 import {dateOf, isPast, overAt, whenInFull} from '../common/dates.js';
 import {readGuests} from './doorlist.js';
-import {download} from '../common/download.js';
-import {Load} from '../common/load.js';
+import {Failure} from '../common/failure.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, confirmation, note} from '../common/parts.js';
-import {csvFile} from './sheet.js';
 import {count} from '../common/words.js';
 import {nameOf} from './eventnames.js';
+import {WorkbookDownload} from './workbook.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
 /** @typedef {{event: Event, seats: import('../common/types.js').Guest[], version?: number}} Guests */
@@ -20,13 +19,7 @@ import {nameOf} from './eventnames.js';
 export class Archive {
   /** @type {Guests | undefined} the list that the manager has got as a file */
   saved = undefined;
-  /** presses counts the clicks. As the question of the Load, it makes each click load a fresh list. */
-  #presses = 0;
-
-  /** @type {Load<number, Guests>} */
-  guests = new Load(() => this.#presses || undefined, (_, signal) => {
-    return readGuests(this.panel.view.session.api, this.panel.path, signal);
-  });
+  #file = new WorkbookDownload('the guest list');
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {saveArchive: () => this.#save()};
@@ -51,16 +44,19 @@ export class Archive {
 
   async #save() {
     this.saved = undefined;
-    this.#presses++;
-    const loading = this.guests.refresh();
-    changed();
-    await loading;
+    const {api} = this.panel.view.session;
 
-    const {value} = this.guests;
-    if (value?.version) {
-      download(`${dateOf(value.event)}_${value.event.eventType}_${value.event.eventID}.csv`, archivedList(value));
-      this.saved = value;
-    }
+    /** @type {Guests | undefined} */
+    let guests;
+    const isSaved = await this.#file.save(api, async () => {
+      guests = await readGuests(api, this.panel.path);
+      if (!guests.version) {
+        throw new Failure('The list changed during the download. Download it again.');
+      }
+      return archivedList(guests);
+    });
+    this.saved = isSaved ? guests : undefined;
+    changed();
   }
 
   /** send archives the event as it was saved. */
@@ -101,9 +97,6 @@ export class Archive {
           >You can archive it from ${from}, once the event date has passed in every time zone.</p>`;
     }
 
-    const {state, value, failure} = this.guests;
-    const isLoading = this.#presses > 0 && state === 'loading';
-    const hasChanged = value && !value.version && 'The list changed during the download. Download it again.';
     const isUnscanned = shown.booked > 0 && !shown.checkedIn;
     return html`
       <p data-key="archive">
@@ -115,11 +108,11 @@ export class Archive {
         text: 'If it was postponed, change its date instead.',
       })}
       <p class="row" data-key="remove">
-        <button data-do="saveArchive" ${blockedIf(isLoading)}>Download the guest list (CSV)</button>
+        <button data-do="saveArchive" ${blockedIf(this.#file.isBusy)}>Download the guest list (Excel)</button>
         <button data-do="remove" ${!this.saved && html`disabled`} ${blockedIf(view.action.busy)}>Archive event</button>
-        <span class="soft" role="status">${isLoading ? 'Loading the list…' : hasChanged}</span>
+        <span class="soft" role="status">${this.#file.status}</span>
       </p>
-      ${failure && note({key: 'archive', title: 'Could not load the list.', text: failure.message, refused: true})}
+      ${this.#file.warning()}
       ${isAsked && this.saved && this.#question(this.saved.event)}`;
   }
 
@@ -147,16 +140,21 @@ function tickets(all, used) {
 /**
  * archivedList has the first columns of the files of demsctl event archive. An event without guests has one row, too.
  * @param {Guests} guests
+ * @returns {import('./workbook.js').Table}
  */
 function archivedList({event, seats}) {
   const ofEvent = [event.eventType, event.eventID, dateOf(event), event.title ?? ''];
-  /** @type {(keyof import('../common/types.js').Guest)[]} */
+  /** @type {('customerID' | 'orderID' | 'category' | 'place' | 'ticket' | 'checkedIn' | 'ticketType')[]} */
   const columns = ['customerID', 'orderID', 'category', 'place', 'ticket', 'checkedIn'];
   if (seats.some(({ticketType}) => ticketType)) {
     columns.push('ticketType');
   }
 
-  const rows = seats.map((seat) => [...ofEvent, ...columns.map((name) => String(seat[name] ?? ''))]);
+  const rows = seats.map((seat) => [...ofEvent, ...columns.map((name) => seat[name])]);
   const empty = [...ofEvent, ...columns.map(() => '')];
-  return csvFile([['eventType', 'eventID', 'date', 'title', ...columns], ...rows.length > 0 ? rows : [empty]]);
+  return {
+    name: `${dateOf(event)}_${event.eventType}_${event.eventID}`,
+    headings: ['eventType', 'eventID', 'date', 'title', ...columns],
+    rows: rows.length > 0 ? rows : [empty],
+  };
 }

@@ -1,22 +1,19 @@
 // The download of everybody who has booked an event.
 
 import {pageSize} from './pages.js';
-import {download} from '../common/download.js';
-import {Load} from '../common/load.js';
-import {changed, html} from '../common/markup.js';
-import {blockedIf, note} from '../common/parts.js';
+import {html} from '../common/markup.js';
+import {blockedIf} from '../common/parts.js';
 import {byCustomer, merged, partyOf, tally} from '../common/seats.js';
-import {csvFile} from './sheet.js';
+import {WorkbookDownload} from './workbook.js';
 
 /** @typedef {import('../common/types.js').Guest} Guest */
 /** @typedef {import('../common/types.js').Event} Event */
-/** @typedef {{event: Event, parties: Guest[]}} Guests One for each customer, order and category. */
 
 /**
  * readGuests returns all booked seats of an event. They have a version if the list has not changed between its pages.
  * @param {import('../common/api.js').Api} api
  * @param {string} path of the event
- * @param {AbortSignal} signal
+ * @param {AbortSignal} [signal]
  * @returns {Promise<{event: Event, seats: Guest[], version?: number}>}
  */
 export async function readGuests(api, path, signal) {
@@ -35,11 +32,7 @@ export async function readGuests(api, path, signal) {
 
 /** DoorList saves a file only when it has every page: an incomplete list would turn people away. */
 export class DoorList {
-  /** presses counts the clicks. As the question of the Load, it makes each click load a fresh list. */
-  presses = 0;
-
-  /** @type {Load<number, Guests>} */
-  guests = new Load(() => this.presses || undefined, (_, signal) => this.#load(signal));
+  #file = new WorkbookDownload('the door list');
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {door: () => this.#save()};
@@ -49,44 +42,21 @@ export class DoorList {
     this.panel = panel;
   }
 
-  async #save() {
-    this.presses++;
-    const loading = this.guests.refresh();
-    changed();
-    await loading;
-
-    if (this.guests.value) {
-      const {event, parties} = this.guests.value;
-      download(`door-${event.eventType}-${event.eventID}.csv`, doorList(event, parties));
-    }
-  }
-
-  /**
-   * @param {AbortSignal} signal
-   * @returns {Promise<Guests>}
-   */
-  async #load(signal) {
-    const {event, seats} = await readGuests(this.panel.view.session.api, this.panel.path, signal);
-    return {event, parties: partiesOf(seats)};
+  #save() {
+    const {api} = this.panel.view.session;
+    return this.#file.save(api, async () => {
+      const {event, seats} = await readGuests(api, this.panel.path);
+      return doorList(event, partiesOf(seats));
+    });
   }
 
   render() {
-    const {state, value, failure} = this.guests;
-    const isLoading = this.presses > 0 && state === 'loading';
-    const saved = value && `Downloaded ${tally(byCustomer(value.parties), 'booking')}.`;
-    const status = isLoading ? 'Loading the list…' : saved;
-
     return html`
       <p class="row minor" data-key="door">
-        <button class="quiet" data-do="door" ${blockedIf(isLoading)}>Download the door list (CSV)</button>
-        <span class="soft" role="status">${status}</span>
+        <button class="quiet" data-do="door" ${blockedIf(this.#file.isBusy)}>Download the door list (Excel)</button>
+        <span class="soft" role="status">${this.#file.status}</span>
       </p>
-      ${failure && note({
-        key: 'door',
-        title: 'Could not load the door list, so no file was saved.',
-        text: failure.message,
-        refused: true,
-      })}`;
+      ${this.#file.warning()}`;
   }
 }
 
@@ -116,27 +86,28 @@ function partiesOf(seats) {
 }
 
 /**
- * doorList returns the bookings of an event as CSV that demsctl import reads.
+ * doorList returns the bookings of an event as a table that an import reads.
  * @param {Event} event
- * @param {Guest[]} parties
+ * @param {Guest[]} parties one for each customer, order and category
+ * @returns {import('./workbook.js').Table}
  */
 function doorList({eventID, eventType, title = '', plan}, parties) {
   const hasParties = plan || parties.some((party) => partyOf(party));
   const hasTypes = parties.some(({ticketTypes}) => ticketTypes);
-  const head = [
+  const headings = [
     'customerID', 'eventID', 'eventType', 'title', ...(hasParties ? ['seats', 'category', 'orderID'] : []),
     ...(plan ? ['place'] : []), ...(hasTypes ? ['ticketType'] : []),
   ];
 
   const rows = parties.map(({customerID, seats = 1, category, orderID, places = [], ticketTypes = []}) => {
-    /** @type {Record<string, unknown>} */
+    /** @type {Record<string, string | number | undefined>} */
     const cells = {
       customerID, eventID, eventType, title, seats, category, orderID,
       place: places.join(', '), ticketType: typeCell(ticketTypes),
     };
-    return head.map((name) => String(cells[name] ?? ''));
+    return headings.map((name) => cells[name]);
   });
-  return csvFile([head, ...rows]);
+  return {name: `door-${eventType}-${eventID}`, headings, rows, size: tally(byCustomer(parties), 'booking')};
 }
 
 /**

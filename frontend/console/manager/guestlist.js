@@ -13,7 +13,7 @@ import {count} from '../common/words.js';
 import {guestName} from '../common/names.js';
 
 /** @typedef {import('../common/types.js').Guest} Guest */
-/** @typedef {{seats: Guest[], time: string}} Guests */
+/** @typedef {{event: import('../common/types.js').Event, seats: Guest[], time: string}} Guests */
 
 /** @type {Record<string, {label: string, keyOf: (seat: Guest, name: string) => string}>} */
 const orders = {
@@ -24,22 +24,20 @@ const orders = {
   checkIn: {label: 'Not checked in first', keyOf: ({checkedIn}, name) => `${checkedIn ? 1 : 0} ${name}`},
 };
 
-/** fileHeadings are the headings that differ in the file. */
-export const fileHeadings = {Seat: 'Place'};
+/** boxToTick is for a pen. The cell of a file stays empty, so that a spreadsheet can count and filter its column. */
+const boxToTick = {text: '', markup: '☐'};
 
-/**
- * GuestListPanel reads the list once for each order, and shows when it did. It has no codes, so a lost sheet lets
- * nobody in.
- */
+/** GuestListPanel shows when it has read the list. It has no codes, so a lost sheet lets nobody in. */
 export class GuestListPanel {
-  /** @type {Sheet} */
-  sheet = new Sheet(() => this.former.view.session.addressBook);
   order = 'name';
 
   /** @type {Load<string, Guests>} */
-  guests = new Load(() => this.order, async (order, signal) => {
-    const seats = await readSortedGuests(this.former, order, signal);
-    return {seats, time: new Date(this.former.view.session.api.clock.now()).toISOString()};
+  guests = new Load(() => this.order, (order, signal) => readSortedGuests(this.former, order, signal));
+
+  /** @type {Sheet} */
+  sheet = new Sheet(() => this.former.view.session, 'the guest list', {
+    report: () => this.guests.value && guestReport(this.guests.value, this.sheet),
+    refresh: () => this.guests.refresh(),
   });
 
   /** @type {import('../common/types.js').Handlers} */
@@ -60,11 +58,12 @@ export class GuestListPanel {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.guests.once(signal);
+    this.guests.keep(signal);
   }
 
   render() {
-    const {shown, view} = this.former;
+    const {view} = this.former;
+    const shown = this.guests.value?.event ?? this.former.shown;
     return html`
       <div class="panel broad printed" data-key="guest list">
         <div class="head">
@@ -85,8 +84,7 @@ export class GuestListPanel {
   /** @param {Guests} guests */
   #table({seats, time}) {
     const used = seats.filter(({checkedIn}) => checkedIn).length;
-    const columns = guestColumns(this.former, (customer) => this.sheet.guestCell(customer));
-    const table = this.sheet.render(`guests-${this.former.shown.eventID}`, seats, columns, fileHeadings);
+    const table = this.sheet.render();
     return html`<p>${count(seats.length, 'seat')}, ${used} checked in, as of ${moment(time)}.</p>${table}`;
   }
 }
@@ -95,12 +93,13 @@ export class GuestListPanel {
  * readSortedGuests returns all booked seats of a panel's event.
  * @param {import('./eventpanel.js').EventPanel} panel
  * @param {string} order a key of orders
- * @param {AbortSignal} signal
- * @returns {Promise<Guest[]>}
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Guests>}
  */
 export async function readSortedGuests({view, path}, order, signal) {
   const {api, addressBook} = view.session;
-  const {seats} = await readGuests(api, path, signal);
+  const {event, seats} = await readGuests(api, path, signal);
+  const time = new Date(api.clock.now()).toISOString();
   const contacts = await addressBook.read(seats.map(({customerID}) => customerID), signal);
 
   const keyed = seats.map((seat) => {
@@ -108,24 +107,29 @@ export async function readSortedGuests({view, path}, order, signal) {
     return {seat, key: orders[order].keyOf(seat, name || email || guestName(seat.customerID) || seat.customerID)};
   });
   keyed.sort((one, other) => byName(one.key, other.key) || byName(one.seat.customerID, other.seat.customerID));
-  return keyed.map(({seat}) => seat);
+  return {event, seats: keyed.map(({seat}) => seat), time};
 }
 
 /**
- * @param {import('./eventpanel.js').EventPanel} panel
- * @param {(customer: string) => unknown} customerCell
- * @returns {import('./sheet.js').Columns<Guest>}
+ * @param {Guests} guests
+ * @param {Sheet} sheet
+ * @returns {import('./sheet.js').Report<Guest>}
  */
-export function guestColumns({shown, view}, customerCell) {
+export function guestReport({event, seats}, sheet) {
   return {
-    'Customer': ({customerID}) => customerCell(customerID),
-    'Ticket': ({ticket}) => ticket,
-    'Seat': ({place, split, category}) => {
-      return seatingOf({places: [place], split}) || view.session.halls.nameOf(shown, category);
+    name: `guests-${event.eventID}`,
+    rows: seats,
+    fileHeadings: {Seat: 'Place'},
+    columns: {
+      'Customer': ({customerID}) => sheet.guestCell(customerID),
+      'Ticket': ({ticket}) => ticket,
+      'Seat': ({place, split, category}) => {
+        return seatingOf({places: [place], split}) || sheet.session().halls.nameOf(event, category);
+      },
+      'Ticket type': ({ticketType}) => ticketType,
+      'Order': ({orderID}) => orderID && orderCell(orderID),
+      'Checked in': ({checkedIn, outside}) => checkedIn ? checkInCell(moment(checkedIn), Boolean(outside)) : boxToTick,
     },
-    'Ticket type': ({ticketType}) => ticketType,
-    'Order': ({orderID}) => orderID && orderCell(orderID),
-    'Checked in': ({checkedIn, outside}) => checkedIn ? checkInCell(moment(checkedIn), Boolean(outside)) : '☐',
   };
 }
 

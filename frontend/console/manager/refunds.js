@@ -40,7 +40,9 @@ export function causeOf({cause = ''}) {
 /** RefundPanel lists the guests of a removed event. It is gone, so the console cannot ask for them again. */
 export class RefundPanel {
   /** @type {Sheet} */
-  sheet = new Sheet(() => this.view.session.addressBook);
+  sheet = new Sheet(() => this.view.session, 'the list', {
+    report: () => this.lost.length > 0 ? this.#lostReport() : this.#othersReport(),
+  });
   /** @type {import('../common/types.js').Handlers} */
   handlers = {...this.sheet.handlers, reprint: () => this.view.goTo(new ReprintPanel(this.view, this, this.moves))};
   unsaved = 'The list of the removed event’s guests has been closed.';
@@ -77,28 +79,42 @@ export class RefundPanel {
           <span>Print or save this list before you leave the page.</span>
         </p>
         ${this.moves.length > 0 && html`<p><button data-do="reprint">Show who needs a new ticket</button></p>`}
-        ${hasLost ? [this.#lostSheet(), this.#alsoTell()] : this.#othersSheet()}
+        ${this.sheet.render()}${hasLost && this.#alsoTell()}
       </div>`;
   }
 
-  /** lostSheet has only the cancelled seats, because scripts may refund every row of its file. */
-  #lostSheet() {
-    return this.sheet.render(`refunds-${this.event.eventID}`, this.lost, {
-      Customer: ({customerID}) => this.sheet.guestCell(customerID),
-      Order: ({orderID}) => orderID,
-      Seats: ({seats = 1, category}) => `${seats} ${this.view.session.halls.nameOf(this.event, category)}`.trim(),
-      Types: typeWords,
-      Tickets: ({tickets}) => tickets?.join(' '),
-      Cause: causeOf,
-    });
+  /**
+   * lostReport has only the cancelled seats, because every row of its file may be refunded.
+   * @returns {import('./sheet.js').Report<Affected>}
+   */
+  #lostReport() {
+    return {
+      name: `refunds-${this.event.eventID}`,
+      rows: this.lost,
+      columns: {
+        Customer: ({customerID}) => this.sheet.guestCell(customerID),
+        Order: ({orderID}) => orderID,
+        Seats: ({seats = 1, category}) => {
+          return category ? `${seats} ${this.view.session.halls.nameOf(this.event, category)}` : seats;
+        },
+        Types: typeWords,
+        Tickets: ({tickets}) => tickets?.join(' '),
+        Cause: causeOf,
+      },
+    };
   }
 
-  #othersSheet() {
-    return this.sheet.render(`guests-to-tell-${this.event.eventID}`, this.others, {
-      Customer: ({customerID}) => this.sheet.guestCell(customerID),
-      Order: ({orderID}) => orderID,
-      Change: (party) => ({text: changeOf(party), markup: changeInWords(party)}),
-    });
+  /** @returns {import('./sheet.js').Report<Other>} */
+  #othersReport() {
+    return {
+      name: `guests-to-tell-${this.event.eventID}`,
+      rows: this.others,
+      columns: {
+        Customer: ({customerID}) => this.sheet.guestCell(customerID),
+        Order: ({orderID}) => orderID,
+        Change: (party) => ({text: changeOf(party), markup: changeInWords(party)}),
+      },
+    };
   }
 
   #alsoTell() {
@@ -109,7 +125,7 @@ export class RefundPanel {
     });
     return lines.length > 0 && html`
       <section data-key="also">
-        <div class="head"><h2>Also tell</h2><span class="soft small">not in the CSV file</span></div>
+        <div class="head"><h2>Also tell</h2><span class="soft small">not in the file</span></div>
         ${lines}
       </section>`;
   }

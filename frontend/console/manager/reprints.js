@@ -24,14 +24,17 @@ const ticketsAtOnce = 50;
 
 export class ReprintPanel {
   /** @type {Sheet} */
-  sheet = new Sheet(() => this.view.session.addressBook);
+  sheet = new Sheet(() => this.view.session, 'the list', {
+    report: () => this.moves.value && this.#report(this.moves.value),
+    refresh: () => this.#refresh(),
+  });
   /** @type {number | undefined} the index of the first move whose ticket is shown. If unset, the list is shown. */
   #first = undefined;
 
   /** @type {Load<boolean, Move[]>} */
   moves = new Load(always, async (_, signal) => this.given ?? this.#readMoves(signal));
   /** @type {Load<number, Booking[]>} */
-  bookings = new Load(() => this.#first, (first, signal) => this.#readTickets(first, signal));
+  bookings = new Load(() => this.moves.value && this.#first, (first, signal) => this.#readTickets(first, signal));
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -58,8 +61,21 @@ export class ReprintPanel {
   /** @param {AbortSignal} signal */
   watch(signal) {
     for (const load of [this.moves, this.bookings, this.passes.pictures]) {
-      load.once(signal);
+      load.keep(signal);
     }
+  }
+
+  /** refresh reads again what is shown: the list, or some tickets. */
+  async #refresh() {
+    if (this.#first === undefined) {
+      return this.moves.refresh();
+    }
+
+    const failure = await this.bookings.refresh();
+    if (!failure && !this.passes.arePrintable) { // a ticket without its QR code can still be typed in
+      await this.passes.pictures.refresh();
+    }
+    return failure;
   }
 
   /**
@@ -124,11 +140,23 @@ export class ReprintPanel {
     return html`
       <p class="fact">These tickets are still valid, but printed copies show the old seat. ${reach}</p>
       <p class="row">${batches}</p>
-      ${this.sheet.render('new-tickets', moves, {
+      ${this.sheet.render()}`;
+  }
+
+  /**
+   * @param {Move[]} moves
+   * @returns {import('./sheet.js').Report<Move>}
+   */
+  #report(moves) {
+    return {
+      name: 'new-tickets',
+      rows: moves,
+      columns: {
         Customer: ({customerID = ''}) => this.sheet.guestCell(customerID),
         Ticket: ({ticket}) => ticket,
         Before: ({former}) => placeWords([former]),
-        Now: ({place}) => placeWords([place]) || 'no numbered seat',
-      })}`;
+        Now: ({place}) => placeWords([place]) || {text: '', markup: 'no numbered seat'},
+      },
+    };
   }
 }

@@ -1,39 +1,61 @@
-// A table that a manager prints, or saves as CSV.
+// A table that a manager prints, or saves as a workbook.
 
-import {download} from '../common/download.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {addressOf} from '../common/guestline.js';
 import {changed, html} from '../common/markup.js';
-import {guestName} from '../common/names.js';
+import {spelledName} from '../common/names.js';
 import {blockedIf, note} from '../common/parts.js';
+import {WorkbookDownload} from './workbook.js';
 
 /** mostRows is how many rows are shown and printed at once. The file has all. */
 const mostRows = 2000;
 
+/** isolates keep right-to-left text apart on a page. In a cell of a file, they would be invisible extra characters. */
+const isolates = /[\u2068\u2069]/g;
+
+/** @typedef {string | number | undefined | {text: string, markup: unknown}} Cell A file has text, and a page markup. */
+
 /**
  * @template T
- * @typedef {Record<string, (row: T) => unknown>} Columns By their headings. A cell may be {text, markup}.
+ * @typedef {object} Report
+ * @property {string} name of the file, without its extension
+ * @property {T[]} rows
+ * @property {Record<string, (row: T) => Cell>} columns by their headings
+ * @property {Record<string, string>} [fileHeadings] those that differ in the file, where an import depends on them
+ * @property {string} [size] as in a Table
  */
 
+/**
+ * @typedef {object} Source What a panel shows.
+ * @property {() => Report<any> | undefined} report returns none while it is not loaded
+ * @property {() => Promise<Failure | undefined>} [refresh] is left out if the cluster can't be asked again
+ */
+
+/** Sheet reads its source again for each printout and each file. The panel may have been open all evening. */
 export class Sheet {
   #first = 0;
-  #saveShown = async () => {};
-  #isSaving = false;
+  #isPrinting = false;
   /** @type {Failure | undefined} why the last file has no names */
   #failure = undefined;
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
-    print: () => print(),
-    saveSheet: () => this.#saveShown(),
+    print: () => this.#print(),
+    saveSheet: () => this.save(() => this.#readAgain()),
     sheetPart: (select) => {
       this.#first = Number(select.value);
     },
   };
 
-  /** @param {() => import('../common/addressbook.js').AddressBook} addressBook */
-  constructor(addressBook) {
-    this.addressBook = addressBook;
+  /**
+   * @param {() => import('../common/session.js').Session} session
+   * @param {string} what is saved, as in "the guest list"
+   * @param {Source} [source] isn't needed by a caller that only uses save
+   */
+  constructor(session, what, source) {
+    this.session = session;
+    this.source = source;
+    this.file = new WorkbookDownload(what);
   }
 
   /** rewind shows the first rows again. */
@@ -44,84 +66,113 @@ export class Sheet {
   /**
    * guestCell returns a cell for the column Customer. The page shows the name, and the file has the ID.
    * @param {string} id
+   * @returns {Cell}
    */
   guestCell(id) {
-    const label = this.addressBook().labelOf(id);
+    const {addressBook} = this.session();
+    const label = addressBook.labelOf(id);
     if (label) {
-      return {text: id, markup: html`<bdi>${label}</bdi>${addressOf(this.addressBook().of(id))}`};
+      return {text: id, markup: html`<bdi>${label}</bdi>${addressOf(addressBook.of(id))}`};
     }
-    const name = guestName(id);
+    const name = addressBook.nameInID(id);
     return {text: id, markup: name ? html`<bdi>${name}</bdi> <span class="id">${id}</span>` : id};
   }
 
-  /**
-   * save adds the customers' current names and addresses as the last columns, where they don't disturb scripts. If
-   * they can't be read, it still saves the rest, because the list of a removed event can't be loaded again.
-   * @template T
-   * @param {string} name of the file, without its extension
-   * @param {T[]} rows
-   * @param {Columns<T>} columns
-   * @param {Record<string, string>} fileHeadings the headings that differ in the file, where scripts depend on them
-   */
-  save(name, rows, columns, fileHeadings) {
-    const {headings, cellsOf} = layOut(rows, columns);
-    const header = headings.map((heading) => fileHeadings[heading] ?? heading);
-    const texts = rows.map((row) => cellsOf(row).map((cell) => String(cell.text ?? cell)));
-    return this.#download(`${name}.csv`, header, texts);
+  async #readAgain() {
+    const failure = await this.source?.refresh?.();
+    const report = this.source?.report();
+    if (failure || !report) {
+      throw failure ?? new Failure('The list was closed or sorted while it was being read. Try again.');
+    }
+    return report;
   }
 
-  /**
-   * @param {string} name
-   * @param {string[]} header
-   * @param {string[][]} rows
-   */
-  async #download(name, header, rows) {
-    const column = header.indexOf('Customer');
-    this.#isSaving = true;
-    changed();
-    const contacts = await this.addressBook().read(column < 0 ? [] : rows.map((row) => row[column])).catch(asFailure);
-    this.#isSaving = false;
-    this.#failure = contacts instanceof Failure ? contacts : undefined;
-
-    if (contacts instanceof Failure || contacts.size === 0) {
-      download(name, csvFile([header, ...rows]));
+  /** print prints nothing if the source can't be read, which the panel shows, or if the panel has been closed. */
+  async #print() {
+    const button = document.querySelector('[data-do=print]');
+    if (this.#isPrinting) {
       return;
     }
-    const named = rows.map((row) => [...row, ...contactCells(row[column], contacts)]);
-    download(name, csvFile([[...header, 'Name', 'Email'], ...named]));
+    this.#isPrinting = true;
+    changed();
+
+    const isRead = !(await this.#readAgain().catch(asFailure) instanceof Failure);
+    if (isRead) {
+      await this.session().addressBook.refresh();
+    }
+
+    this.#isPrinting = false;
+    changed();
+    if (isRead && button?.isConnected) {
+      print();
+    }
   }
 
-  /** warning says that the last file lacks the names, if it does. */
+  /**
+   * save adds the customers' current names and addresses as the last columns. If they can't be read, it still saves the
+   * rest, because the list of a removed event can't be loaded again.
+   * @param {() => Promise<Report<any>>} read
+   */
+  save(read) {
+    const {api, addressBook} = this.session();
+    this.#failure = undefined;
+
+    return this.file.save(api, async () => {
+      const report = await read();
+      const {headings, cellsOf} = layOut(report);
+      const table = {
+        name: report.name,
+        size: report.size,
+        headings: headings.map((heading) => report.fileHeadings?.[heading] ?? heading),
+        rows: report.rows.map((row) => cellsOf(row).map(valueOf)),
+      };
+
+      const column = headings.indexOf('Customer');
+      const ids = column < 0 ? [] : table.rows.map((row) => String(row[column]));
+      const contacts = await addressBook.read(ids).catch(asFailure);
+      if (contacts instanceof Failure) {
+        this.#failure = contacts;
+      } else if (contacts.size > 0) {
+        table.headings.push('Name', 'Email');
+        table.rows.forEach((row, index) => row.push(...contactCells(ids[index], contacts)));
+      }
+      return table;
+    });
+  }
+
+  /** warning says that the last file wasn't saved or lacks the names, if so. */
   warning() {
-    return this.#failure && note({
+    return this.file.warning() ?? (!this.file.isBusy && this.#failure && note({
       key: 'file',
       title: 'The file was saved without names and addresses. Try downloading it again.',
       text: this.#failure.message,
       refused: true,
-    });
+    }));
   }
 
-  /**
-   * render shows the table, with a button that passes the same arguments to save.
-   * @template T
-   * @param {string} name
-   * @param {T[]} rows
-   * @param {Columns<T>} columns
-   * @param {Record<string, string>} fileHeadings
-   */
-  render(name, rows, columns, fileHeadings = {}) {
-    const {headings, cellsOf} = layOut(rows, columns);
-    this.#saveShown = () => this.save(name, rows, columns, fileHeadings);
+  render() {
+    const report = this.source?.report();
+    if (!report) {
+      return undefined;
+    }
+
+    const {rows} = report;
+    const {headings, cellsOf} = layOut(report);
+    if (this.#first >= rows.length) { // the list has shrunk
+      this.rewind();
+    }
 
     const lines = rows.slice(this.#first, this.#first + mostRows).map((row) => html`
-      <tr>${cellsOf(row).map((cell) => html`<td>${cell.markup ?? String(cell)}</td>`)}</tr>`);
+      <tr>${cellsOf(row).map((cell) => html`<td>${typeof cell === 'object' ? cell.markup : cell}</td>`)}</tr>`);
     return html`
       <p class="row" data-key="sheet buttons">
-        <button class="main" data-do="print" ${blockedIf(this.addressBook().isLoading)}>Print</button>
-        <button data-do="saveSheet" ${blockedIf(this.#isSaving)}>Download (CSV)</button>
+        <button class="main" data-do="print" ${blockedIf(this.#isPrinting || this.session().addressBook.isLoading)}
+          >Print</button>
+        <button data-do="saveSheet" ${blockedIf(this.file.isBusy)}>Download (Excel)</button>
         ${rows.length > mostRows && this.#parts(rows.length)}
+        <span class="soft" role="status">${this.#isPrinting ? 'Updating the list…' : this.file.status}</span>
       </p>
-      ${this.warning()}
+      <div class="on-screen" data-key="file warning">${this.warning()}</div>
       <table class="roll" data-key="sheet">
         <thead><tr>${headings.map((heading) => html`<th scope="col">${heading}</th>`)}</tr></thead>
         <tbody>${lines}</tbody>
@@ -142,13 +193,22 @@ export class Sheet {
 /**
  * layOut leaves out the columns that are empty.
  * @template T
- * @param {T[]} rows
- * @param {Columns<T>} columns
- * @returns {{headings: string[], cellsOf: (row: T) => any[]}}
+ * @param {Report<T>} report
  */
-function layOut(rows, columns) {
-  const headings = Object.keys(columns).filter((heading) => rows.some(columns[heading]));
-  return {headings, cellsOf: (row) => headings.map((heading) => columns[heading](row) ?? '')};
+function layOut({rows, columns}) {
+  const isFilled = (/** @type {Cell} */ cell) => Boolean(cell) || cell === 0;
+  const all = Object.keys(columns);
+  const headings = all.filter((heading) => rows.length === 0 || rows.some((row) => isFilled(columns[heading](row))));
+  return {headings, cellsOf: (/** @type {T} */ row) => headings.map((heading) => columns[heading](row))};
+}
+
+/**
+ * valueOf returns what a file has in a cell.
+ * @param {Cell} cell
+ */
+function valueOf(cell) {
+  const value = typeof cell === 'object' ? cell.text : cell;
+  return typeof value === 'string' ? value.replace(isolates, '') : value;
 }
 
 /**
@@ -158,33 +218,5 @@ function layOut(rows, columns) {
  */
 export function contactCells(id, contacts) {
   const contact = contacts.get(id);
-  const name = contact ? contact.name ?? '' : guestName(id);
-  return [guardInside(name), guardInside(contact?.email ?? '')];
-}
-
-/**
- * csvFile begins with a BOM, which makes Excel read UTF-8.
- * @param {string[][]} rows
- */
-export function csvFile(rows) {
-  const lines = rows.map((row) => row.map(csvCell).join(','));
-  return new Blob([`\ufeff${lines.join('\r\n')}\r\n`], {type: 'text/csv;charset=utf-8'});
-}
-
-/**
- * guardInside adds an apostrophe wherever a part of a name or an address could become a formula, as in "a;=1+1;b" if a
- * spreadsheet splits at semicolons. An import removes them, so they must be those of internal/importing/sheet/guard.go.
- * @param {string} text
- */
-export function guardInside(text) {
-  return text.replace(/((?:^[\p{Zs}\p{Cf}"]|[,;\t\r\n])[\p{Zs}\p{Cf}"']*)([=+\-@])/gu, "$1'$2");
-}
-
-/**
- * csvCell keeps a text from becoming a formula, also in a spreadsheet that trims cells.
- * @param {string} text
- */
-function csvCell(text) {
-  const guarded = /^\s*[=+\-@']/.test(text) ? `'${text}` : text;
-  return /[",;\t\r\n]|^\s|\s$/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
+  return [contact ? contact.name : spelledName(id), contact?.email];
 }

@@ -10,18 +10,21 @@ import {loaded} from '../common/parts.js';
 import {Sheet} from './sheet.js';
 
 /** @typedef {{ticketType: string, category?: string, booked: number, checkedIn: number}} Total */
-/** @typedef {{totals: Total[], time: string}} Totals */
+/** @typedef {{event: import('../common/types.js').Event, totals: Total[], time: string}} Totals */
 
-/** TotalsPanel reads the whole guest list once, and shows when it did. */
+/** TotalsPanel reads the whole guest list, and shows when it did. */
 export class TotalsPanel {
-  /** @type {Sheet} */
-  sheet = new Sheet(() => this.former.view.session.addressBook);
-
   /** @type {Load<boolean, Totals>} */
   totals = new Load(always, async (_, signal) => {
     const {api} = this.former.view.session;
-    const {seats} = await readGuests(api, this.former.path, signal);
-    return {totals: totalsOf(seats), time: new Date(api.clock.now()).toISOString()};
+    const {event, seats} = await readGuests(api, this.former.path, signal);
+    return {event, totals: totalsOf(seats), time: new Date(api.clock.now()).toISOString()};
+  });
+
+  /** @type {Sheet} */
+  sheet = new Sheet(() => this.former.view.session, 'the totals', {
+    report: () => this.totals.value && this.#report(this.totals.value),
+    refresh: () => this.totals.refresh(),
   });
 
   /** @type {import('../common/types.js').Handlers} */
@@ -35,11 +38,12 @@ export class TotalsPanel {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.totals.once(signal);
+    this.totals.keep(signal);
   }
 
   render() {
-    const {shown, view} = this.former;
+    const {view} = this.former;
+    const shown = this.totals.value?.event ?? this.former.shown;
     return html`
       <div class="panel broad printed" data-key="totals">
         <div class="head">
@@ -47,20 +51,26 @@ export class TotalsPanel {
           <button class="quiet" data-do="back">Back</button>
         </div>
         <p class="fact"><span>${appointment(shown)}</span></p>
-        ${loaded(this.totals, 'the totals', (totals) => this.#table(totals))}
+        ${loaded(this.totals, 'the totals', ({time}) => html`
+          <p>As of ${moment(time)}. Held seats and cancelled tickets are not counted.</p>${this.sheet.render()}`)}
       </div>`;
   }
 
-  /** @param {Totals} totals */
-  #table({totals, time}) {
-    const {shown, view} = this.former;
-    const table = this.sheet.render(`totals-${shown.eventID}`, totals, {
-      'Ticket type': ({ticketType}) => ticketType,
-      'Category': ({category}) => view.session.halls.nameOf(shown, category),
-      'Booked': ({booked}) => String(booked), // as text, so that a column of zeros is not left out
-      'Checked in': ({checkedIn}) => String(checkedIn),
-    });
-    return html`<p>As of ${moment(time)}. Held seats and cancelled tickets are not counted.</p>${table}`;
+  /**
+   * @param {Totals} totals
+   * @returns {import('./sheet.js').Report<Total>}
+   */
+  #report({event, totals}) {
+    return {
+      name: `totals-${event.eventID}`,
+      rows: totals,
+      columns: {
+        'Ticket type': ({ticketType}) => ticketType,
+        'Category': ({category}) => this.former.view.session.halls.nameOf(event, category),
+        'Booked': ({booked}) => booked,
+        'Checked in': ({checkedIn}) => checkedIn,
+      },
+    };
   }
 }
 
