@@ -22,6 +22,8 @@ PROGRAMS := bin
 # The systems that make dist builds for, and the directory that it writes to.
 TARGETS := linux_amd64 linux_arm64 darwin_amd64 darwin_arm64
 DIST := dist
+# With TRIAL=1, make dist accepts a version of Go that is older than the toolchain in go.mod.
+TRIAL :=
 NATIVE = $(shell go env GOHOSTOS)_$(shell go env GOHOSTARCH)
 # The contact that the packages list. The project has no address, so whoever publishes them sets this.
 MAINTAINER := The DEMS authors <dems@dems.invalid>
@@ -51,6 +53,7 @@ deb: build ## build a Debian package in bin/
 .PHONY: dist
 dist: GOFLAGS := -trimpath -gcflags=all=-dwarf=false
 dist: ## build the release files in dist/: Debian packages, archives for Linux and macOS, checksums
+	$(if $(filter 1,$(TRIAL)),,@sh packaging/check-go.sh)
 	for target in $(sort $(TARGETS) $(NATIVE)); do \
 		GOOS=$${target%_*} GOARCH=$${target#*_} GOAMD64=v1 GOARM64=v8.0 \
 		$(GO) build -buildvcs=auto -ldflags '-s -w' -o bin/dist/$$target/ ./cmd/...; \

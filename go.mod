@@ -2,6 +2,8 @@ module dems
 
 go 1.27.0
 
+toolchain go1.27.5
+
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/anishathalye/porcupine v1.3.1

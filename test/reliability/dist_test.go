@@ -48,10 +48,11 @@ func TestDownloads(t *testing.T) {
 	t.Run("emulated", func(t *testing.T) { bookOnARM(t, distFile(t, dist, "arm64.deb")) })
 }
 
-// makeDist returns the folder that make dist writes in a new clone, after the shell commands in settings.
+// makeDist returns the folder that make dist writes in a new clone, after the shell commands in settings. It is a
+// trial, because this machine may lack the latest patch of Go.
 func makeDist(t *testing.T, settings string) string {
 	clone := t.TempDir()
-	harness.RunTool(t, "../..", "sh", "-ec", settings+`; git clone --quiet . "$0"; MAKEFLAGS= make -C "$0" dist`, clone)
+	harness.RunTool(t, "../..", "sh", "-ec", settings+`; git clone --quiet . "$0"; MAKEFLAGS= make -C "$0" dist TRIAL=1`, clone)
 	return filepath.Join(clone, "dist")
 }
 
