@@ -188,6 +188,9 @@ func (e *entry) roles() (roles []Role, _ error) {
 	case e.May == nil && e.Prefix != "":
 		user, _ := dems.ParseUserID(e.Prefix + "x") // any name will do, because the prefix determines the role
 		return []Role{UserIdentity(user).Role}, nil
+	case e.May == nil && e.Keys != "":
+		// Such a key belongs to an online shop, and whoever breaks into the shop must not become a manager.
+		return []Role{Customer}, nil
 	case e.May == nil:
 		return []Role{Customer, Manager}, nil
 	}

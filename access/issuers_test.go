@@ -147,6 +147,35 @@ func TestIssuerForCustomersOnly(t *testing.T) {
 	wantRefused(t, v, token("", "MTLC0001"), "not valid for this cluster")
 }
 
+func TestRolesOfAnIssuerWithAKeyFile(t *testing.T) {
+	a := newAuthority(t, nil)
+	signer := &authority{signer: newShopSigner(t, a)}
+	now := time.Now().Unix()
+
+	for name, test := range map[string]struct {
+		fields, claim string
+		want          Role // Nobody: the token is rejected
+	}{
+		"a customer by default":   {claim: "MTLC0001", want: Customer},
+		"no manager by default":   {claim: "MTLM0001"},
+		"no manager's custom ID":  {claim: "MTLM:anna"},
+		"no shop by default":      {claim: "MTLS:web"},
+		"may is null":             {fields: `,"may":null`, claim: "MTLM0001"},
+		"may lists the manager":   {fields: `,"may":["manager"]`, claim: "MTLM0001", want: Manager},
+		"the prefix of a manager": {fields: `,"prefix":"MTLM:"`, claim: "anna", want: Manager},
+	} {
+		entry := `[{"issuer":"shop","keys":"shop.jwks.json","audience":"dems","user":"sub"` + test.fields + `}]`
+		v, err := NewVerifier(VerifierConfig{Dir: a.dir, IssuersFile: a.writeIssuers(t, entry)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		who, err := v.Verify(signer.signClaims(t, map[string]any{"iss": "shop", "aud": "dems", "sub": test.claim, "iat": now, "exp": now + 600}))
+		if who.Role != test.want || (dems.CodeOf(err) == dems.Unauthenticated) != (test.want == Nobody) {
+			t.Errorf("%s: got the role %s and the error %v, want %s", name, who.Role, err, test.want)
+		}
+	}
+}
+
 // TestKeyIDsOfAnIssuer verifies a token that has a key ID. A key without an ID may have signed it, but a key with
 // another ID is not tried.
 func TestKeyIDsOfAnIssuer(t *testing.T) {

@@ -62,6 +62,39 @@ func TestRevocationAllowsForTheClockOfAProvider(t *testing.T) {
 	})
 }
 
+func TestAdviceAfterARevocationWorksWithBackdatedTokens(t *testing.T) {
+	for name, test := range map[string]struct {
+		backdating time.Duration
+		age        time.Duration // of the revoked token, when the front end first sees it
+	}{
+		"Entra ID":                    {backdating: 5 * time.Minute},
+		"Entra ID, with a slow clock": {backdating: 5*time.Minute + 20500*time.Millisecond},
+		"an old token of Entra ID":    {backdating: 5 * time.Minute, age: time.Hour},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a, l := runWithProvider(t)
+			issue := func() string {
+				issued := time.Now().Add(-test.backdating).Unix()
+				return l.token(t, map[string]any{"dems_user": "MTLC0001", "iat": issued, "exp": issued + 7200})
+			}
+			old := issue()
+			time.Sleep(test.age + time.Millisecond)
+			a.verifier.SetRevocations(map[string]time.Time{"MTLC0001": time.Now()})
+
+			_, refusal := a.verifier.Verify(old)
+			_, advice, _ := strings.Cut(Reason(refusal), "Get a new token at ")
+			moment, _, _ := strings.Cut(advice, " ")
+			advised, err := time.Parse(time.RFC3339, moment)
+			if err != nil || time.Until(advised) > 8*time.Minute {
+				t.Fatalf("%s: got %v, want a time within eight minutes", name, refusal)
+			}
+
+			time.Sleep(time.Until(advised))
+			wantAccepted(t, a.verifier, issue(), "MTLC0001")
+		})
+	}
+}
+
 func TestRevocationMatchesAnyCase(t *testing.T) {
 	a := newAuthority(t, nil)
 	past, future := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)

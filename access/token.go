@@ -52,7 +52,9 @@ type verified struct {
 	// allowance is how long after a revocation the token must have been issued to be valid. It is clockSkew for an
 	// external issuer, whose clock may be ahead, and 0 for the cluster's own tokens.
 	allowance time.Duration
-	from      time.Time // when it becomes valid: the later of iat and nbf
+	// backdating is the most by which an external issuer may have set iat to the past. It affects only the advice.
+	backdating time.Duration
+	from       time.Time // when it becomes valid: the later of iat and nbf
 }
 
 // claims is the content of a token.
@@ -148,7 +150,7 @@ func (i *issuer) checkSignature(token *jose.JSONWebSignature, now time.Time) err
 }
 
 // verify checks the signature of token, and makes the other checks whose results can be cached. Verifier.current makes
-// the rest. now is used only to limit how often keys are fetched.
+// the rest. now doesn't affect whether token is accepted: it limits how often keys are fetched, and bounds the backdating.
 func verify(token string, issuers map[string]*issuer, now time.Time) (*verified, error) {
 	signed, content, err := parse(token)
 	if err != nil {
@@ -183,6 +185,8 @@ func verify(token string, issuers map[string]*issuer, now time.Time) (*verified,
 	result.folded = foldSubject(result.subject)
 	if from.name != "" && from.name != AccountIssuer {
 		result.allowance = clockSkew
+		// The token exists by now, so it can't be backdated by more than its age.
+		result.backdating = min(max(now.Sub(issued), 0), maxBackdating)
 	}
 	if notBefore := content.moment("nbf"); notBefore.After(issued) {
 		result.from = notBefore
@@ -208,7 +212,8 @@ func (i *issuer) identity(content claims) (Identity, error) {
 	}
 	identity := UserIdentity(user)
 	if !slices.Contains(i.roles, identity.Role) {
-		return Identity{}, refuse("The token's issuer is not allowed to issue tokens for the %s role.", identity.Role)
+		return Identity{}, refuse("The token's issuer is not allowed to issue tokens for the %s role. Use another token, or ask an "+
+			`operator to list that role under "may" in the issuers file.`, identity.Role)
 	}
 	if i.name == AccountIssuer {
 		identity.Account = content.text("account")

@@ -31,6 +31,9 @@ const (
 	// clockSkew is how far the clock of an issuer may be ahead. A revocation therefore also applies to tokens of
 	// external issuers that are dated up to clockSkew after it.
 	clockSkew = time.Minute
+	// maxBackdating is how far in the past the iat of a new token is expected to be. Microsoft Entra ID subtracts five
+	// minutes, and an issuer's clock may be behind.
+	maxBackdating = 5*time.Minute + clockSkew
 	// reloadInterval is how often Run reads the files again.
 	reloadInterval = time.Second
 	// reminderInterval is how often the log repeats that a file cannot be read.
@@ -340,8 +343,10 @@ func (v *Verifier) current(token *verified, now time.Time) error {
 func (t *verified) void(revoked time.Time) error {
 	advice := "Get a new token"
 	if t.allowance > 0 {
-		from := revoked.Add(t.allowance + time.Second - 1).Truncate(time.Second) // rounded up, as iat has whole seconds
-		advice += " at " + from.Format(time.RFC3339) + " or later, because its issuer's clock may be ahead"
+		// Both parts are rounded up, because iat has whole seconds.
+		issued := revoked.Add(t.allowance + time.Second - 1).Truncate(time.Second)
+		from := issued.Add((t.backdating + time.Second - 1).Truncate(time.Second))
+		advice += " at " + from.Format(time.RFC3339) + " or later, because its issuer may backdate tokens, or have a clock that is ahead"
 	}
 	return refuse("Everything issued to %s before %s has been revoked. %s.", t.subject, revoked.Format(time.RFC3339), advice)
 }

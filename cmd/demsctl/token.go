@@ -105,7 +105,8 @@ ID after the colon.
 
 Tokens and certificates that you issue after the revocation work immediately. Tokens from an
 external identity provider are an exception: because the provider's clock may be ahead, they work
-only if they are issued at least a minute after the revocation.`,
+only if they are dated at least a minute after the revocation. Microsoft Entra ID backdates its
+tokens by five minutes, so its users have to wait six minutes.`,
 		Example: `  demsctl revoke MTLC0001
   demsctl revoke TORC:48213
   demsctl revoke operator/alice
@@ -118,8 +119,8 @@ only if they are issued at least a minute after the revocation.`,
 					revoked.Before.UTC().Format(time.RFC3339Nano))
 				if _, user := dems.ParseUserID(revoked.Subject); user {
 					fmt.Fprintln(p.Stderr,
-						"demsctl: tokens from an identity provider are accepted only if they are issued at least "+
-							"one minute from now")
+						"demsctl: a user of an identity provider can get a valid token again in one minute, or in six if the provider "+
+							"backdates its tokens, as Microsoft Entra ID does")
 				}
 			})(command, nil)
 		},

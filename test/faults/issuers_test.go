@@ -14,6 +14,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -60,11 +61,15 @@ func (m *mockIssuer) rotate() {
 	m.key.Store(&jose.JSONWebKey{Key: key, KeyID: rand.Text()})
 }
 
-// environment returns the variables that make a front end trust the issuer.
+// environment returns the variables that make a front end trust the issuer. Its first key is also that of the issuer "shop".
 func (m *mockIssuer) environment() []string {
 	folder := m.t.TempDir()
 	issuers, root := filepath.Join(folder, "issuers.json"), filepath.Join(folder, "ca.pem")
-	m.must(os.WriteFile(issuers, fmt.Appendf(nil, `[{"issuer":%q,"audience":"dems","user":"sub"}]`, m.URL), 0o600))
+	keys, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{m.key.Load().Public()}})
+	m.must(err)
+	m.must(os.WriteFile(filepath.Join(folder, "shop.json"), keys, 0o600))
+	m.must(os.WriteFile(issuers, fmt.Appendf(nil, `[{"issuer":%q,"audience":"dems","user":"sub"},
+		{"issuer":"shop","keys":"shop.json","audience":"dems","user":"sub"}]`, m.URL), 0o600))
 	m.must(os.WriteFile(root, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: m.Certificate().Raw}), 0o600))
 	return []string{"DEMSD_ISSUERS=" + issuers, "DEMSD_ISSUERS_CA_FILE=" + root}
 }
@@ -146,6 +151,31 @@ func TestTokensOfAProvider(t *testing.T) {
 			}
 			return nil
 		})
+	})
+
+	t.Run("advice for a backdated token", func(t *testing.T) {
+		const backdating = 5 * time.Minute // as in Microsoft Entra ID
+		customer := issuer.signIn(map[string]any{"sub": "MTLC0002", "iat": time.Now().Add(-backdating).Unix()})
+		earliest := time.Now().Add(backdating + time.Minute)
+		c.MustSend(http.MethodPost, "/v1/revocations", map[string]string{"subject": "MTLC0002"})
+
+		advice := regexp.MustCompile(`(?m)who=MTLC0002 .*Get a new token at (\S+)`)
+		harness.Eventually(t, harness.ReadyDeadline, "the advice", func() error {
+			customer.Ask(t.Context(), http.MethodGet, identity, "")
+			found := advice.FindStringSubmatch(harness.Tail(filepath.Join(c.DataDir, "fe1", "log")))
+			if found == nil {
+				return errors.New("the audit trail has none")
+			}
+			if advised, _ := time.Parse(time.RFC3339, found[1]); advised.Before(earliest) {
+				t.Errorf("the advised time is %s, want %s or later", found[1], earliest)
+			}
+			return nil
+		})
+	})
+
+	t.Run("a shop's key", func(t *testing.T) {
+		expectStatus(issuer.signIn(map[string]any{"iss": "shop", "sub": "TORC0001"}), t, http.StatusOK, http.MethodGet, identity, "")
+		expectStatus(issuer.signIn(map[string]any{"iss": "shop", "sub": "TORM0001"}), t, http.StatusUnauthorized, http.MethodGet, identity, "")
 	})
 
 	t.Run("rotated key", func(t *testing.T) {
