@@ -245,7 +245,7 @@ func TestFrontEndsOfDevAdmitWhomItsFlagsName(t *testing.T) {
 	d.admission.issuers, d.admission.serving.PublicEvents = "issuers.json", true
 	d.admission.serving.SiteName, d.admission.serving.HowToBuy = "Harbour Hall", "Call us."
 	d.admission.serving.Languages = []string{"fr", "en"}
-	d.admission.accounts = accountFlags{noPaidHolds: true, noLimits: true}
+	d.admission.accounts = accountFlags{noPaidHolds: false, noLimits: true}
 	d.admission.serving.Origins = []string{"http://localhost:3000/", "https://shop.example.org"}
 	if err := d.check(); err != nil {
 		t.Fatal(err)
@@ -258,7 +258,7 @@ func TestFrontEndsOfDevAdmitWhomItsFlagsName(t *testing.T) {
 	}
 	for flag, want := range map[string]string{
 		"issuers": "issuers.json", "public-events": "true", "no-authentication": "false",
-		"site-name": "Harbour Hall", "how-to-buy": "Call us.", "no-paid-holds": "true", "no-account-limits": "true",
+		"site-name": "Harbour Hall", "how-to-buy": "Call us.", "no-paid-holds": "false", "no-account-limits": "true",
 		"cors-origins": "[http://localhost:3000,https://shop.example.org]", "languages": "[fr,en]",
 	} {
 		if got := command.Flag(flag).Value.String(); got != want {

@@ -39,6 +39,7 @@ type frontEndFlags struct {
 	backupStamp, membersFile    string
 	redirectListen, socket      string
 	nodes, proxyProtocol        []string
+	trustedProxies              []string
 	balancers                   balancer.Networks // parsed from proxyProtocol by checkHTTPS
 	plainHTTP, noAuthentication bool
 	serving                     rest.Config
@@ -89,7 +90,11 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 	set.StringVar(&flags.socket, "socket", "",
 		"also serve the REST API on a Unix socket at this path; clients still need tokens, but do not use TLS (default: none)")
 	set.BoolVar(&flags.plainHTTP, "plain-http", false,
-		"allow plain HTTP on any address, for use behind a TLS proxy or inside a container")
+		"allow plain HTTP on any address, for use behind a TLS proxy or inside a container; private addresses then "+
+			"count as --trusted-proxies, unless you pass --proxy-protocol")
+	set.StringSliceVar(&flags.trustedProxies, "trusted-proxies", nil,
+		"comma-separated CIDR ranges of reverse proxies that are trusted to report the client's address in X-Forwarded-For, "+
+			"besides those on this machine (default: none)")
 	set.StringSliceVar(&flags.proxyProtocol, "proxy-protocol", nil, proxyProtocolHelp)
 	set.IntVar(&flags.serving.ProxyHops, "proxy-hops", 1,
 		"number of addresses that your proxies append to X-Forwarded-For; the first of them is the visitor's")
@@ -156,9 +161,7 @@ func (f *frontEndFlags) admissionArgs() (args []string) {
 	for _, code := range f.serving.Languages {
 		args = append(args, "--languages", code)
 	}
-	if f.accounts.noPaidHolds {
-		args = append(args, "--no-paid-holds")
-	}
+	args = append(args, fmt.Sprintf("--no-paid-holds=%t", f.accounts.noPaidHolds))
 	if f.accounts.noLimits {
 		args = append(args, "--no-account-limits")
 	}
@@ -350,7 +353,7 @@ func (f *frontEndFlags) serveClients(
 	ctx context.Context, core rest.Cluster, listener net.Listener, secure *tls.Config,
 	background []func(context.Context),
 ) error {
-	f.serving.SharedAddress = f.plainHTTP && len(f.balancers) == 0 // all clients have the reverse proxy's address
+	f.serving.SharedAddress = f.plainHTTP && len(f.balancers) == 0 // behind a balancer, a private address is a client's own
 	budget := newMemoryBudget()
 	tuneCollector(budget.collectorPercent)
 	f.serving.Memory = budget.bytes.Load

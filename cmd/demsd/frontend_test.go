@@ -28,6 +28,7 @@ func TestFrontEndFlags(t *testing.T) {
 		"--nodes n1:1 --tls-cert web.crt":  "must be used together",
 		"--nodes n1:1 --issuers-ca-file a": "needs --issuers",
 		"--nodes n1:1 --deadline 0s":       "positive duration",
+		"--nodes n1:1 --trusted-proxies x": "--trusted-proxies: ",
 		"--nodes n1:1 --cors-origins x":    "--cors-origins",
 		"--nodes n1:1 --listen :1 --no-authentication --plain-http":                     "would let anyone act as any user",
 		"--nodes n1:1 --listen :1 --no-authentication --tls-cert web.crt --tls-key web": "would let anyone act as any user",

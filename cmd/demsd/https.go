@@ -125,6 +125,9 @@ func (f *frontEndFlags) checkHTTPS() (err error) {
 	if f.balancers, err = balancer.ParseNetworks(f.proxyProtocol); err != nil {
 		return fmt.Errorf("--proxy-protocol: %w", err)
 	}
+	if f.serving.TrustedProxies, err = balancer.ParseNetworks(f.trustedProxies); err != nil {
+		return fmt.Errorf("--trusted-proxies: %w", err)
+	}
 
 	switch {
 	case (f.tlsCert == "") != (f.tlsKey == ""):

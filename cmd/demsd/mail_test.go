@@ -106,6 +106,15 @@ func TestFlagsForAccountsNeedNoMailServer(t *testing.T) {
 	}
 }
 
+func TestAccountsHoldPaidSeatsOnlyIfAllowed(t *testing.T) {
+	for flag, wantForbidden := range map[string]bool{"--no-account-limits": true, "--no-paid-holds=false": false} {
+		flags := parseFrontEndFlags(t, flag)
+		if _, err := flags.addAccounts(nil, new(signin.Keys), nil, nil); err != nil || flags.serving.NoPaidHolds != wantForbidden {
+			t.Errorf("%s: got NoPaidHolds %t and the error %v, want %t", flag, flags.serving.NoPaidHolds, err, wantForbidden)
+		}
+	}
+}
+
 func TestUnknownLanguageIsRejectedWithTheKnownOnes(t *testing.T) {
 	const wrong = "--languages=fr,tlh"
 	for _, arguments := range [][]string{

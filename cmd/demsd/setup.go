@@ -130,7 +130,6 @@ func (f *setupFlags) addForwarded(all *pflag.FlagSet) {
 	set.AddFlagSet(to.mail.flagSet())
 	set.AddFlagSet(to.accounts.flagSet())
 	set.Lookup("sign-in-budget").Usage = signInBudgetHelp + " (default: " + host.SignInBudget + " when you turn email on)"
-	set.Lookup("no-paid-holds").Usage += "; --no-paid-holds=false allows it (default: true on a new server)"
 	f.forwarded = set
 	all.AddFlagSet(set)
 }

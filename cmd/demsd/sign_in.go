@@ -25,8 +25,9 @@ type accountFlags struct {
 // flagSet resets f, and returns the flags that set its fields.
 func (f *accountFlags) flagSet() *pflag.FlagSet {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
-	set.BoolVar(&f.noPaidHolds, "no-paid-holds", false,
-		"do not let guests who signed in by email hold seats of paid events, or join their waiting lists")
+	set.BoolVar(&f.noPaidHolds, "no-paid-holds", true,
+		"do not let guests who signed in by email hold seats of paid events, or join their waiting lists; "+
+			"--no-paid-holds=false allows it")
 	set.BoolVar(&f.noLimits, "no-account-limits", false,
 		"lift the limits on guests who sign in by email: new accounts per address and mailbox, a mailbox's share of "+
 			"sign-in emails, bookings per day, and the rate of writes")

@@ -73,7 +73,6 @@ func (h *Handler) admit(ctx context.Context, x *exchange, who admission.Caller) 
 func (x *exchange) sender() admission.Caller {
 	user, _ := dems.ParseUserID(x.by) // anybody but a user gets the zero ID, which has no role
 	who := admission.Caller{Name: x.tenantName(), IsShop: user.IsShop(), IsAddress: x.by == ""}
-	who.IsProxied = x.request.Header["X-Forwarded-For"] != nil || x.request.Header["Via"] != nil
 	switch {
 	case observers.has(x.who.Role), x.route.may&people == 0: // without authentication, only the route shows an operator
 		who.Rank = admission.Operator

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -21,7 +22,7 @@ const maxAuditLines = 4096
 // flushTimeout is how long a log that blocks may delay a shutdown.
 const flushTimeout = time.Second
 
-// auditTrail logs every rejected token, every request that changes the cluster, and every export. No request waits for
+// auditTrail logs rejected tokens, requests that change the cluster, and exports, within auditLimits. No request waits for
 // the log. Lines are queued for a goroutine, which starts on demand and exits when the queue is empty.
 type auditTrail struct {
 	logger *slog.Logger
@@ -31,7 +32,8 @@ type auditTrail struct {
 
 	mu      sync.Mutex
 	lines   [][]any
-	omitted omissions
+	omitted map[netip.Prefix]omission // nil while no summary is due
+	summary *time.Timer
 	written wait.Signal // closed when the goroutine ends; nil while none runs
 }
 
@@ -40,9 +42,7 @@ func newAuditTrail(config Config, public *publicAccess) *auditTrail {
 		Name: "dems_frontend_audit_lost_total",
 		Help: "Number of audit trail lines that were dropped because the log could not be written fast enough.",
 	})}
-	if config.limitsAccounts() {
-		t.limits = newAuditLimits()
-	}
+	t.limits = newAuditLimits(config)
 	return t
 }
 
@@ -52,8 +52,8 @@ func (t *auditTrail) note(x *exchange) {
 	if !refused && (x.route == nil || !x.route.audited || x.skipsAudit) {
 		return
 	}
-	if network, _ := t.public.networkOf(x.request); !t.limits.take(x, network.String()) {
-		t.omit(cmp.Or(x.caller(), network.String()))
+	if network, _ := t.public.networkOf(x.request); !t.limits.take(x, network) {
+		t.omit(network, cmp.Or(x.caller(), network.String()))
 		return
 	}
 

@@ -153,7 +153,10 @@ func TestPollsThroughAProxyLeaveConnectionsFree(t *testing.T) {
 				<-t.Context().Done()
 			}
 			return agreed(command), nil
-		}}, func(c *Config) { c.Memory = func() int64 { return baseBytes } })
+		}}, func(c *Config) {
+			c.Memory = func() int64 { return baseBytes }
+			c.TrustedProxies = testProxy
+		})
 		// Polls queue only while a write is in progress. Start one, and then fill the current round and half of the
 		// queue.
 		go h.ServeHTTP(httptest.NewRecorder(), validCalls["bookEvent"].request().WithContext(t.Context()))

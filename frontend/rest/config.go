@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"math"
 	"net/http"
+	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,13 +70,15 @@ type Config struct {
 	// Deadline is how long a request may take once its body has been read. Default 10 s. If it is too short, a write
 	// that has to wait for an election fails with indeterminate although it was applied.
 	Deadline time.Duration
-	// SharedAddress indicates that the front end is behind a proxy, so that many clients have the same address. It
-	// removes the limit on connections per address. Default: an address other than loopback may have 1,024 connections.
+	// SharedAddress indicates that the front end is behind a proxy on a private network, so that every private address
+	// counts as one of TrustedProxies. Default false.
 	SharedAddress bool
+	// TrustedProxies has the networks of reverse proxies. Only they and loopback addresses are believed about the client
+	// in X-Forwarded-For, and may have more than 1,024 connections each. Default: none.
+	TrustedProxies []netip.Prefix
 	// ProxyHops is the position of the client's address in X-Forwarded-For, counted from the end. The default is 1.
 	ProxyHops int
 	// PublicEvents lets anybody browse events and types without a token, with a rate limit for each client address.
-	// With SharedAddress, or for connections from loopback, the client address comes from X-Forwarded-For.
 	// Default false.
 	PublicEvents bool
 	// SiteName is the name of the venue, which the console shows instead of the product's name. Default: none.
@@ -99,7 +103,7 @@ type Config struct {
 	// Guests lets guests sign in by email. It is for demsd, whose Verify also checks their tokens. Default: they can't.
 	Guests guestService
 	// NoPaidHolds keeps guests who have signed in by email from holding seats of paid events, and from joining their
-	// waiting lists. Default false: anybody with a mailbox can then keep those seats from the shop.
+	// waiting lists. demsd sets it together with Guests, unless the operator allows such holds.
 	NoPaidHolds bool
 	// Origins lists the origins, besides the front end's own, whose web pages may use the API. An example is
 	// https://desk.example.org. Default: none.
@@ -125,6 +129,14 @@ func (c Config) Validate() error {
 }
 
 func (c Config) limitsAccounts() bool { return c.Guests != nil && c.Guests.LimitsAccounts() }
+
+// isProxy reports whether peer, the other end of a connection, is trusted as a proxy. It is the zero Addr for a Unix socket.
+func (c *Config) isProxy(peer netip.Addr) bool {
+	peer = peer.WithZone("") // no prefix contains an address with a zone
+	isNamed := slices.ContainsFunc(c.TrustedProxies, func(network netip.Prefix) bool { return network.Contains(peer) })
+	isNearby := peer.IsPrivate() || !peer.IsValid()
+	return isNamed || peer.IsLoopback() || c.SharedAddress && isNearby
+}
 
 // withDefaults returns the configuration with every zero field set.
 func (c Config) withDefaults() Config {

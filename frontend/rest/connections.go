@@ -20,10 +20,7 @@ const (
 // that is too few for maxConnections.
 func (c Config) connectionLimits(descriptors int) connlimit.Limits {
 	spare := min(spareDescriptors, descriptors/2)
-	limits := connlimit.Limits{Total: min(maxConnections, descriptors-spare), OfAddress: maxOfAddress}
-	if c.SharedAddress {
-		limits.OfAddress = 0
-	}
+	limits := connlimit.Limits{Total: min(maxConnections, descriptors-spare), OfAddress: maxOfAddress, IsProxy: c.isProxy}
 
 	if limits.Total < maxConnections {
 		c.Logger.Warn("the limit on open files lowers the limit on connections: raise ulimit -n",

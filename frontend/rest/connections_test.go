@@ -77,8 +77,10 @@ func TestConnectionsOfOneAddress(t *testing.T) {
 		if _, kept := connectFrom(enforce(Config{}), from, opened); kept != want {
 			t.Errorf("%s keeps %d connections, want %d", from, kept, want)
 		}
-		if _, kept := connectFrom(enforce(Config{SharedAddress: true}), from, opened); kept != opened {
-			t.Errorf("%s behind a proxy keeps %d connections", from, kept)
+	}
+	for from, want := range map[string]int{"10.0.0.1:1": opened, "192.0.2.1:1": opened, "192.0.2.2:1": maxOfAddress} {
+		if _, kept := connectFrom(enforce(Config{SharedAddress: true, TrustedProxies: testProxy}), from, opened); kept != want {
+			t.Errorf("with proxies, %s keeps %d connections, want %d", from, kept, want)
 		}
 	}
 	connState := enforce(Config{})

@@ -101,7 +101,7 @@ func assemble(c Cluster, config Config) *Handler {
 	audit := newAuditTrail(config, public)
 	// The routes that customers can use reach the nodes only through this.
 	limited := accountlimits.New(accountlimits.Config{
-		Nodes: c, NoLimits: !config.limitsAccounts(), NoPaidHolds: config.NoPaidHolds, Omitted: audit.omit,
+		Nodes: c, NoLimits: !config.limitsAccounts(), NoPaidHolds: config.NoPaidHolds, Omitted: audit.omitCommand,
 	})
 
 	streams := batch.NewServer(batch.Config{
@@ -252,6 +252,7 @@ func (h *Handler) dispatch(x *exchange) error {
 		return err
 	}
 	who := x.sender()
+	who.IsProxied = h.public.isProxied(x.request)
 	x.savesMemory = who.Rank == admission.Visitor && x.request.ProtoMajor == 2
 	if err := h.prioritize(x, who); err != nil {
 		return err
@@ -392,12 +393,12 @@ func (h *Handler) fail(x *exchange, err error) {
 	x.problem(h.adviser.DetailOf(failure), &dems.Result{Code: failure.Code, Item: failure.Item})
 }
 
-// logCutOff logs a response that has failed after it began. Anybody can cause that by disconnecting, so guests and
+// logCutOff logs a response that has failed after it began. Anybody can cause that by disconnecting, so customers and
 // anonymous callers share one line a minute.
 func (h *Handler) logCutOff(x *exchange) {
 	const message = "a response was cut off before its end"
 	facts := []any{"id", x.loggedID(), "path", x.loggedPath(), "bytes", x.sent, "remote", x.request.RemoteAddr, "error", x.failure}
-	if isStranger := x.who.Account != "" || x.by == ""; isStranger && h.config.limitsAccounts() {
+	if x.who.Role == access.Customer || h.audit.limits.isAnonymous(x) {
 		h.cutOffs.Occur(h.config.Logger, slog.LevelInfo, message, facts...)
 	} else {
 		h.config.Logger.Info(message, facts...)

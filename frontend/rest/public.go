@@ -14,8 +14,8 @@ import (
 type publicAccess struct {
 	isOpen        bool // Config.PublicEvents
 	authenticates bool
-	behindProxy   bool // Config.SharedAddress
-	hops          int  // Config.ProxyHops
+	isProxy       func(peer netip.Addr) bool
+	hops          int // Config.ProxyHops
 	logger        *slog.Logger
 	gate          *admission.Gate
 
@@ -25,7 +25,7 @@ type publicAccess struct {
 
 func newPublicAccess(config *Config, gate *admission.Gate) *publicAccess {
 	return &publicAccess{
-		isOpen: config.PublicEvents, authenticates: config.Verify != nil, behindProxy: config.SharedAddress,
+		isOpen: config.PublicEvents, authenticates: config.Verify != nil, isProxy: config.isProxy,
 		hops: max(config.ProxyHops, 1), logger: config.Logger, gate: gate,
 	}
 }
@@ -64,7 +64,7 @@ func (p *publicAccess) enter(x *exchange) error {
 // warnOfProxy logs that network has exceeded a rate limit, and how to configure the front end in case it is a proxy.
 func (p *publicAccess) warnOfProxy(network netip.Prefix) {
 	p.rejecting.Occur(p.logger, slog.LevelWarn, "rejecting visitors without a token, because one address sends too many "+
-		"requests. If it is a proxy, have it set X-Forwarded-For, and start the front end with --plain-http unless the proxy "+
+		"requests. If it is a proxy, have it set X-Forwarded-For, and list it in --trusted-proxies unless it "+
 		"is on this machine. A load balancer that passes TLS through needs --proxy-protocol. If proxies append their "+
 		"own addresses to that header, set --proxy-hops", "address", network.Addr())
 }
@@ -84,16 +84,22 @@ func (p *publicAccess) networkOf(request *http.Request) (network netip.Prefix, m
 
 // clientOf returns the client's address, whether a proxy has forwarded it, and whether that header lists others before it.
 //
-// X-Forwarded-For is trusted with Config.SharedAddress, and on loopback connections, which are assumed to come from a
-// local proxy. The proxies have appended its last p.hops addresses, whereas the client can forge the others.
+// Anybody can send X-Forwarded-For, so it counts only from a trusted proxy. The proxies have appended its last p.hops
+// addresses, whereas the client can forge the others.
 func (p *publicAccess) clientOf(request *http.Request) (address netip.Addr, isForwarded, hasEarlier bool) {
 	address = parseAddress(request.RemoteAddr)
-	if p.behindProxy || address.IsLoopback() {
+	if p.isProxy(address) {
 		if forwarded, hasEarlier := forwardedFor(request, p.hops); forwarded.IsValid() {
 			return forwarded, true, hasEarlier
 		}
 	}
 	return address, false, false
+}
+
+// isProxied reports whether a trusted proxy or cache says that it has forwarded request.
+func (p *publicAccess) isProxied(request *http.Request) bool {
+	isClaimed := request.Header["X-Forwarded-For"] != nil || request.Header["Via"] != nil
+	return isClaimed && p.isProxy(parseAddress(request.RemoteAddr))
 }
 
 // forwardedFor returns the address at the position hops from the end of X-Forwarded-For, and whether others precede it.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http/httptest"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -75,9 +76,25 @@ func TestRateLimitOfAnonymousCallers(t *testing.T) {
 		},
 		"proxy": {
 			behindProxy: true,
+			first:       origin{"10.0.0.1:1", "192.0.2.7"},
+			same:        origin{"[fd00::1]:1", "192.0.2.9, 192.0.2.7:80"},
+			other:       origin{"10.0.0.1:1", "192.0.2.7, 192.0.2.8"},
+		},
+		"a visitor who bypasses the proxy": {
+			behindProxy: true,
 			first:       origin{"192.0.2.1:1", "192.0.2.7"},
-			same:        origin{"192.0.2.1:1", "192.0.2.9, 192.0.2.7:80"},
-			other:       origin{"192.0.2.1:1", "192.0.2.7, 192.0.2.8"},
+			same:        origin{"192.0.2.1:1", "192.0.2.8"},
+			other:       origin{"192.0.2.2:1", "192.0.2.7"},
+		},
+		"a private address without a proxy": {
+			first: origin{"10.0.0.1:1", "192.0.2.7"},
+			same:  origin{"10.0.0.1:1", "192.0.2.8"},
+			other: origin{"10.0.0.2:1", "192.0.2.7"},
+		},
+		"named proxy": {
+			first: origin{"198.51.100.1:1", "192.0.2.7"},
+			same:  origin{"[::ffff:198.51.100.2]:1", "192.0.2.7"},
+			other: origin{"198.51.100.1:1", "192.0.2.8"},
 		},
 		"proxy on this machine": {
 			first: origin{"127.0.0.1:1", "192.0.2.7"},
@@ -86,13 +103,16 @@ func TestRateLimitOfAnonymousCallers(t *testing.T) {
 		},
 		"silent proxy": {
 			behindProxy: true,
-			first:       origin{"192.0.2.1:1", ""},
-			same:        origin{"192.0.2.1:2", "unknown"},
-			other:       origin{"192.0.2.2:1", ""},
+			first:       origin{"10.0.0.1:1", ""},
+			same:        origin{"10.0.0.1:2", "unknown"},
+			other:       origin{"10.0.0.2:1", ""},
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			h := newRESTTest(new(restFake), withTokens, withPublicEvents, func(c *Config) { c.SharedAddress = test.behindProxy })
+			h := newRESTTest(new(restFake), withTokens, withPublicEvents, func(c *Config) {
+				c.SharedAddress = test.behindProxy
+				c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}
+			})
 			expect := func(want int, from origin) {
 				t.Helper()
 				if got := browseFrom(h, from.remote, from.forwarded); got != want {
@@ -110,6 +130,21 @@ func TestRateLimitOfAnonymousCallers(t *testing.T) {
 			time.Sleep(time.Second) // the limits are per second
 			expect(200, test.first)
 		})
+	}
+}
+
+// A request that a cache has forwarded is spared a rejection in a rush, so a visitor must not be able to claim that.
+func TestOnlyATrustedProxyCanSayThatItHasForwardedARequest(t *testing.T) {
+	h := newRESTTest(new(restFake), func(c *Config) { c.SharedAddress = true })
+	for remote, want := range map[string]bool{"10.0.0.1:1": true, "192.0.2.1:1": false} {
+		for _, header := range []string{"Via", "X-Forwarded-For"} {
+			request := validCalls["browseEvents"].request()
+			request.RemoteAddr = remote
+			request.Header.Set(header, "192.0.2.7")
+			if got := h.public.isProxied(request); got != want {
+				t.Errorf("%s from %s is believed: %t, want %t", header, remote, got, want)
+			}
+		}
 	}
 }
 
@@ -157,7 +192,7 @@ func TestLogSaysWhatAProxyHasToSet(t *testing.T) {
 		for range admission.Limits[admission.PublicRate].One + 2 {
 			browseFrom(h, "127.0.0.1:1", "")
 		}
-		if text := log.String(); strings.Count(text, "X-Forwarded-For") != 1 || !strings.Contains(text, "--plain-http") {
+		if text := log.String(); strings.Count(text, "X-Forwarded-For") != 1 || !strings.Contains(text, "--trusted-proxies") {
 			t.Errorf("the log has: %s", text)
 		}
 	})

@@ -241,7 +241,7 @@ func (l *limits) problems() []cluster.Problem {
 			l.budget, l.renewal.UTC().Format(time.RFC3339), advice)}
 	case time.Since(l.crowdedAt) < crowdedNotice:
 		return []cluster.Problem{cluster.Problemf(cluster.SignInBudgetSpent, "One network address has spent its share of the "+
-			"budget for sign-in messages. If it is a proxy, have it set X-Forwarded-For. %s", advice)}
+			"budget for sign-in messages. If it is a proxy, have it set X-Forwarded-For, and list it in --trusted-proxies. %s", advice)}
 	}
 	return nil
 }

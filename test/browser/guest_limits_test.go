@@ -104,7 +104,7 @@ func TestAccountLimitIsARejection(t *testing.T) {
 
 func TestPaidWaitingListIsNotOffered(t *testing.T) {
 	t.Parallel()
-	s := startGuestSite(t, "--no-paid-holds")
+	s := startGuestSite(t)
 	for _, name := range []string{"paid", "free"} {
 		s.manage(http.MethodPut, "/v1/events/seminar/TOR:"+name, fmt.Sprintf(`{"title":"Full","date":"2093-06-12","capacity":1,"paid":%t}`, name == "paid"))
 		s.manage(http.MethodPost, "/v1/customers/TORC:first/bookings", fmt.Sprintf(`{"eventType":"seminar","eventID":"TOR:%s"}`, name))

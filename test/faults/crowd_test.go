@@ -29,7 +29,7 @@ const sharedNetwork = "198.51.100.1"
 func TestCrowdBesideAScript(t *testing.T) {
 	t.Parallel()
 	guests, duration := testscale.Of(200, 2000), testscale.Of(10*time.Second, 9*time.Minute)
-	flags := []string{"--sign-in-budget", "4000", "--no-paid-holds"} // as demsd setup sets them
+	flags := []string{"--sign-in-budget", "4000"} // as demsd setup sets it
 	quiet, attacked := startGuestSite(t, flags...), startGuestSite(t, flags...)
 
 	ctx, stop := context.WithCancel(t.Context())

@@ -57,12 +57,12 @@ func TestReaderOfTheLogStallsAndLeaves(t *testing.T) {
 	c.Restart(c.Leader())
 	c.WaitHealthy(harness.ReadyDeadline)
 
-	// Requests with an invalid token cause audit lines, until the buffer for the output overflows.
-	stranger := harness.UserClient{Client: harness.NewClient(t), Token: "wrong"}
+	// A manager's forbidden requests cause audit lines, until the buffer for the output overflows.
+	manager := c.NewUserClient("TORM0001", 1)
 	counted := regexp.MustCompile(`(?s)\ndems_frontend_audit_lost_total [1-9].*\ndems_log_lines_dropped_total [1-9]`)
 	harness.Eventually(t, harness.ReadyDeadline, "dropped lines are counted", func() error {
 		for range 1000 {
-			stranger.Ask(t.Context(), http.MethodGet, c.URL+"/v1/cluster", "")
+			manager.Ask(t.Context(), http.MethodGet, c.URL+"/v1/snapshot", "")
 		}
 		if _, metrics, _ := c.Get("/metrics"); !counted.Match(metrics) {
 			return errors.New("the metrics have none")

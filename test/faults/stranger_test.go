@@ -71,7 +71,12 @@ func TestErasingGivesOnlyThreeAccounts(t *testing.T) {
 
 func TestAccountsCannotHoldPaidSeats(t *testing.T) {
 	t.Parallel()
-	g := startGuestSite(t, "--no-paid-holds").signIn("ann@example.org")
+	g := startGuestSite(t).signIn("ann@example.org")
+	g.expect("POST", "/v1/customers/{me}/waits", eventBody(paidEvent, ""), 403, "forbidden_role")
+	r := g.send("POST", "/v1/batch", batchOf(1, paidEvent, "holdSeat", "joinWaitlist"))
+	if bytes.Count(r.body, []byte(`"code":"forbidden_role"`)) != 2 {
+		t.Errorf("a batch got %v, want forbidden_role twice", r)
+	}
 	g.expect("POST", "/v1/customers/{me}/holds", eventBody(paidEvent, `,"seconds":600`), 403, "forbidden_role")
 	g.expect("PUT", "/v1/customers/{me}/orders/cart", `{"holdSeconds":600,"items":[`+eventBody(paidEvent, `,"seats":1`)+`]}`, 403, "forbidden_role")
 	g.expect("POST", "/v1/customers/{me}/holds", eventBody(freeEvent, `,"seconds":600`), 201, "")
@@ -109,7 +114,9 @@ func TestRequestsBeyondARateLeaveOnlyASummary(t *testing.T) {
 	s := startGuestSite(t)
 	g := s.signIn("ann@example.org")
 	first := g.expect("POST", myBookings, eventBody(freeEvent, ""), 201, "")
+	forger := &guest{site: s, network: "203.0.113.9", token: "forged"}
 	for range 1000 {
+		forger.send("GET", "/v1/types", "")
 		g.send("DELETE", myBookings+"/"+paidEvent, "")
 		g.send("GET", myBookings, "")
 		g.send("POST", "/v1/account-tokens", `{"link":"wrong"}`)
@@ -129,7 +136,10 @@ func TestRequestsBeyondARateLeaveOnlyASummary(t *testing.T) {
 	if entries := last.sequence - first.sequence; entries < 300 || entries > 600 {
 		t.Errorf("1,000 rejected writes left %d entries", entries)
 	}
-	s.WaitForLog("fe1", "omitted")
+	s.WaitForLog("fe1", "network=203.0.113.9/32")
+	if lines := s.Logged([]string{"fe1"}, "client=203.0.113.9"); lines == 0 || lines > 150 {
+		t.Errorf("1,000 forged tokens left %d lines", lines)
+	}
 	if lines := s.Logged([]string{"fe1"}, "invalid_sign_in_code"); lines == 0 || lines > 150 {
 		t.Errorf("1,000 wrong links left %d lines", lines)
 	}

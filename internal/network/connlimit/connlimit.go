@@ -28,6 +28,8 @@ type Limits struct {
 	// OfAddress is how many connections one address may have; 0: any number. One more takes the
 	// place of an idle one of that address in the same way.
 	OfAddress int
+	// IsProxy reports whether an address connects for many clients, so that OfAddress doesn't apply to it. It may be nil.
+	IsProxy func(netip.Addr) bool
 }
 
 // Enforce returns the http.Server.ConnState that enforces limits. The server calls it before it accepts
@@ -153,11 +155,14 @@ func (l *Limiter) noteAddress(known *connection, remote net.Addr) {
 }
 
 // countAddressLocked counts known towards the limit of remote, and reports whether it stays open. Loopback
-// addresses have no limit.
+// addresses and proxies have no limit.
 func (l *Limiter) countAddressLocked(known *connection, remote net.Addr) bool {
 	address := networkOf(remote)
 	known.address = address
 	if !address.IsValid() || address.Addr().IsLoopback() || l.limits.OfAddress == 0 {
+		return true
+	}
+	if l.limits.IsProxy != nil && l.limits.IsProxy(addressOf(remote)) {
 		return true
 	}
 
@@ -242,16 +247,21 @@ func (l *Limiter) removeLocked(known *connection) {
 // networkOf returns the address by which a connection is counted. Of IPv6, one network of 64 bits
 // counts as one, because it often belongs to one machine.
 func networkOf(remote net.Addr) netip.Prefix {
-	parsed, err := netip.ParseAddrPort(remote.String())
-	address := parsed.Addr().Unmap().WithZone("")
+	address := addressOf(remote)
 	switch {
-	case err != nil:
+	case !address.IsValid():
 		return netip.Prefix{}
 	case address.IsLoopback(): // the first 64 bits of ::1 would not be a loopback address
 		return netip.PrefixFrom(address, address.BitLen())
 	}
 	prefix, _ := address.Prefix(min(address.BitLen(), 64))
 	return prefix
+}
+
+// addressOf returns the IP address of remote, or the zero Addr if it has none.
+func addressOf(remote net.Addr) netip.Addr {
+	parsed, _ := netip.ParseAddrPort(remote.String())
+	return parsed.Addr().Unmap().WithZone("")
 }
 
 // innermost returns the connection under TLS and its like.

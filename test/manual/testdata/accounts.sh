@@ -10,27 +10,27 @@ speaks() { test "$(sed -n 's/^DEMSD_LANGUAGES=//p' "$SCRATCH/$1/etc/dems/fronten
 turn_on_mail() { ssh "root@$1" demsd setup --smtp "$SMTP" --mail-from tickets@example.org; }
 
 # A new server gets its budget together with its mail server, and loses both together.
-has first NO_PAID_HOLDS=true
+has first
 prints '4000 .*quota' turn_on_mail first
-has first NO_PAID_HOLDS=true SIGN_IN_BUDGET=4000
+has first SIGN_IN_BUDGET=4000
 ssh root@first demsd setup --smtp ''
-has first NO_PAID_HOLDS=true
-ssh root@first demsd setup --no-account-limits
-has first NO_ACCOUNT_LIMITS=true NO_PAID_HOLDS=true
+has first
+ssh root@first demsd setup --no-account-limits --no-paid-holds=false
+has first NO_ACCOUNT_LIMITS=true NO_PAID_HOLDS=false
 
 # Languages need no mail server. Later runs of setup keep them, and so does a server that joins.
 speaks first ''
 prints 'Languages for guests: fr,en' ssh root@first demsd setup --languages FR-ca,en
 speaks first fr,en
 
-# A server that sends mail without the two defaults stays that way, and so does one that joins it.
+# A server that sends mail without that budget stays that way, and so does one that joins it.
 turn_on_mail first
-sed -i -E '/NO_PAID_HOLDS|SIGN_IN_BUDGET/d' "$SCRATCH/first/etc/dems/frontend.conf"
+sed -i '/SIGN_IN_BUDGET/d' "$SCRATCH/first/etc/dems/frontend.conf"
 ssh root@first demsd setup --city BRS=Bristol --zone Europe/London
-has first NO_ACCOUNT_LIMITS=true
+has first NO_ACCOUNT_LIMITS=true NO_PAID_HOLDS=false
 ssh root@first demsd invite | ssh root@second demsd join
 turn_on_mail second
-has second NO_ACCOUNT_LIMITS=true
+has second NO_ACCOUNT_LIMITS=true NO_PAID_HOLDS=false
 speaks first fr,en
 speaks second fr,en
 prints 'Languages for guests: en.*Also run demsd setup .* --languages' ssh root@second demsd setup --languages ''

@@ -127,10 +127,6 @@ func (s *setup) wantedConfig() *config {
 		c.frontEnd = newFile("demsd frontend").With(c.frontEndVariables()).With(map[string]string{
 			"DEMSD_LISTEN": ":443", "DEMSD_REDIRECT_LISTEN": ":80", "DEMSD_PUBLIC_EVENTS": "true",
 		})
-		// A server that has data but no configuration has had its package purged, and its shop may rely on such holds.
-		if s.isEmpty {
-			c.frontEnd = c.frontEnd.With(map[string]string{"DEMSD_NO_PAID_HOLDS": "true"})
-		}
 	}
 	c.frontEnd = c.frontEnd.With(s.frontEndChanges())
 	s.addSignInBudget(&c)

@@ -21,8 +21,8 @@ func TestOnlyNewSettingsGetDefaultsForAccounts(t *testing.T) {
 		passed                variables
 		wantHolds, wantBudget string
 	}{
-		"new server":           {isEmpty: true, wantHolds: "true"},
-		"new server with mail": {isEmpty: true, passed: smtp, wantHolds: "true", wantBudget: "4000"},
+		"new server":           {isEmpty: true},
+		"new server with mail": {isEmpty: true, passed: smtp, wantBudget: "4000"},
 		"new server with other choices": {
 			isEmpty: true, passed: variables{"DEMSD_SMTP": "smtp://new.test", holds: "false", budgetVariable: "90"},
 			wantHolds: "false", wantBudget: "90",

@@ -300,6 +300,14 @@ func TestNoPaidHolds(t *testing.T) {
 			t.Errorf("a line of a batch got %v, want forbidden_role", err)
 		}
 
+		// The event is added after the front end has looked for it.
+		announced := eventKey("seminar/TORE040135")
+		s.nodes.beforeWrite = func() {
+			s.nodes.beforeWrite = nil
+			s.addEvent(announced, 1, dems.Details{Paid: true})
+		}
+		ann.expect(dems.Command{Op: dems.HoldSeat, Event: announced, Seconds: 60}, dems.EventNotFound)
+
 		s.account("regular", "").expect(hold, dems.OK)
 		ann.expect(dems.Command{Op: dems.JoinWaitlist, Event: paid}, dems.ForbiddenRole)
 		ann.expect(dems.Command{Op: dems.HoldSeat, Event: free, Seconds: 60}, dems.OK)

@@ -27,7 +27,7 @@ func (c *Cluster) checkNotPaid(ctx context.Context, command *dems.Command) error
 	return nil
 }
 
-// checkEvent returns an error for item if event is paid. It leaves a missing event to the nodes.
+// checkEvent returns an error for item unless event is known to be free.
 func (c *Cluster) checkEvent(ctx context.Context, event dems.EventKey, item *int) error {
 	read := dems.Command{Op: dems.GetEvent, By: dems.UserID{City: event.ID.City, Role: dems.Manager}, Event: event}
 	result, err := c.config.Nodes.Peek(ctx, read)
@@ -38,6 +38,8 @@ func (c *Cluster) checkEvent(ctx context.Context, event dems.EventKey, item *int
 	switch details := result.Event.Details; {
 	case err != nil: // its own code could make the client think that the outcome of the hold is unknown
 		return dems.Errorf(dems.Unavailable, "The event could not be read, so nothing was held. Retry later.")
+	case result.Code != dems.OK: // a missing event could be added, as a paid one, before the hold reaches the nodes
+		return &dems.Error{Code: result.Code, Item: item}
 	case details != nil && details.Paid:
 		return &dems.Error{Code: dems.ForbiddenRole, Detail: paidAdvice, Item: item}
 	}
