@@ -157,7 +157,7 @@ func listUnsent(ctx context.Context, p *cli.Program, api *client.Client, event d
 			return err
 		}
 
-		contacts, err := contactsOfUnsent(ctx, api, found.Messages)
+		contacts, err := contactsOfUnsent(ctx, p, api, found.Messages)
 		if err != nil {
 			return err
 		}
@@ -190,9 +190,9 @@ func listUnsent(ctx context.Context, p *cli.Program, api *client.Client, event d
 	return nil
 }
 
-// contactsOfUnsent returns the recipients of messages. An operator may not see them, and gets none.
-func contactsOfUnsent(ctx context.Context, api *client.Client, messages []client.UnsentMessage) (cli.Contacts, error) {
-	if !api.User().IsManager() {
+// contactsOfUnsent returns the recipients of messages, if they are to be shown. An operator may not see them.
+func contactsOfUnsent(ctx context.Context, p *cli.Program, api *client.Client, messages []client.UnsentMessage) (cli.Contacts, error) {
+	if !api.User().IsManager() || !p.ShowsNames(p.Stdout) {
 		return nil, nil
 	}
 

@@ -24,7 +24,7 @@ type names struct {
 }
 
 func newNames(p *cli.Program, api *client.Client) *names {
-	return &names{p: p, api: api, isWanted: api.User().IsManager() && !p.NoNames}
+	return &names{p: p, api: api, isWanted: api.User().IsManager() && p.ShowsNames(p.Stdout)}
 }
 
 // emit is like Program.EmitText, but adds a last column to each line that has the ID of a customer with a contact. The

@@ -105,8 +105,8 @@ func bookingsCommand(p *cli.Program) *cobra.Command {
 
 	command.Long = `Show an event's guest list, in the order in which the bookings were made. Only managers in the
 event's city can do this. Each line is one seat, with its ticket number, ticket type, category,
-order, check-in and contact. Ticket codes are not shown. To sort or save the list, use
-"demsctl export guests".
+order and check-in. In a terminal, or with --names, it also has the contact. Ticket codes are not
+shown. To sort or save the list, use "demsctl export guests".
 
 A long list is fetched in pages, so it may change between one page and the next. With -o json, each
 page is printed as one line.`

@@ -84,7 +84,9 @@ If the cluster requires a token, set DEMS_TOKEN. For details, run "demsctl help 
 			"or ~/.local/state/dems/logs)")
 	flags.StringVarP(&p.Output, "output", "o", "table",
 		"output format: table, or json for the front end's unmodified response")
-	flags.BoolVar(&p.NoNames, "no-names", false, "do not add customers' names and addresses to lists and tickets")
+	flags.BoolVar(&p.Names, "names", false,
+		"show customers' names and addresses in lists, tickets and import previews, even if the output is not a terminal")
+	flags.BoolVar(&p.NoNames, "no-names", false, "do not show those names and addresses, even in a terminal")
 	root.AddCommand(operations(p)...)
 	root.AddCommand(registryCommand(p), clusterCommand(p), incidentsCommand(p), logCommand(p), snapshotCommand(p),
 		faultCommand(p), shellCommand(p), tokenCommand(p), revokeCommand(p),
@@ -102,8 +104,12 @@ If the cluster requires a token, set DEMS_TOKEN. For details, run "demsctl help 
 
 // readFlags takes flags that were not given from the environment, and checks the global ones.
 func readFlags(p *cli.Program, command *cobra.Command) error {
+	asksForNames := command.Flags().Changed("names") && p.Names && !p.NoNames
 	if err := p.ReadFlags(command, variablePrefix); err != nil {
 		return err
+	}
+	if asksForNames { // the command line overrides DEMSCTL_NO_NAMES
+		p.NoNames = false
 	}
 
 	p.Output = strings.ToLower(p.Output)

@@ -202,7 +202,10 @@ func TestMailCommandsBeforeAndAfterARestore(t *testing.T) {
 	s.exhaustQuota()
 	s.expect(exitFailed, "mail test you@example.org", "5.4.5")
 	s.expect(exitOK, byManager+"mail resend seminar/TOR:gala --customer TORC:gala-1", "Queued: 1")
-	s.expect(exitOK, byManager+"mail untold seminar/TOR:gala", "Zoë Côté") // the name of every guest
+	s.expect(exitOK, byManager+"mail untold seminar/TOR:gala --names", "Zoë Côté") // the name of every guest
+	if piped := s.Demsctl(strings.Fields(byManager + "mail untold seminar/TOR:gala")...); strings.Contains(piped, "Côté") {
+		t.Errorf("a pipe gets names without --names:\n%s", piped)
+	}
 	s.restore(keepSending)
 	awaitMailStatus(&s.Cluster, `"waiting":0,"refused":0`)
 

@@ -67,8 +67,9 @@ func (v *mailVenue) runFreeEvent() {
 // runGuideStep runs the guide's script that contains part, and expects it to print texts.
 func (v *mailVenue) runGuideStep(part string, texts ...string) {
 	v.t.Helper()
-	const patiently = "export DEMSCTL_TIMEOUT=2m\n" // the machine may be overloaded
-	v.t.Log(v.first.run(patiently+guideValues.Replace(scriptWith(v.t, "../box-office/free-event.md", part)), texts...))
+	const patiently = "export DEMSCTL_TIMEOUT=2m\n"    // the machine may be overloaded
+	const asInTerminal = "export DEMSCTL_NAMES=true\n" // the guide's reader has one
+	v.t.Log(v.first.run(patiently+asInTerminal+guideValues.Replace(scriptWith(v.t, "../box-office/free-event.md", part)), texts...))
 }
 
 // linkInGuide returns the link that the guide tells the manager to share.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"io"
 	"slices"
 	"strings"
 
@@ -11,6 +12,12 @@ import (
 
 // Contacts has the names and addresses of some customers.
 type Contacts map[dems.UserID]dems.Contact
+
+// ShowsNames reports whether customers' names and addresses may be written to output. By default, only a terminal gets
+// them: a pipe or a file often ends in a log, which erasing a contact doesn't reach.
+func (p *Program) ShowsNames(output io.Writer) bool {
+	return !p.NoNames && (p.Names || IsTerminal(output))
+}
 
 // ReadContacts returns the contacts of customers, who may be repeated or zero.
 func ReadContacts(ctx context.Context, api *client.Client, customers []dems.UserID) (Contacts, error) {

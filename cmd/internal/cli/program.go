@@ -31,7 +31,8 @@ type Program struct {
 	CAFile    string
 
 	AllTickets bool // the current command's --tickets flag
-	NoNames    bool // customers are shown only by their IDs
+	Names      bool // customers' names and addresses are shown outside a terminal, too
+	NoNames    bool // customers are shown only by their IDs, even in a terminal
 	Unattended bool // see client.Config.Unattended
 
 	Roots     *x509.CertPool    // the certificates in --ca-file, once ClientConfig has read it

@@ -172,10 +172,12 @@ func (p *Plan) noteKeptSeats(event dems.EventKey, absent []dems.UserID) {
 // describeAbsent lists the first of the absent guests. Only a preview has their names, because the notes of a
 // scheduled import end up in a log.
 func (p *Plan) describeAbsent(absent []dems.UserID) string {
+	showsNames := p.options.DryRun && !p.options.HidesNames
+
 	var texts []string
 	for _, customer := range absent[:min(len(absent), maxListedGuests)] {
 		text := customer.String()
-		if stored := p.imported.contacts[customer]; p.options.DryRun && stored != nil && stored.Name != "" {
+		if stored := p.imported.contacts[customer]; showsNames && stored != nil && stored.Name != "" {
 			text += " " + sheet.Excerpt(stored.Name)
 		}
 		texts = append(texts, text)

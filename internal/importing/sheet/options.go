@@ -28,6 +28,8 @@ type Options struct {
 	// AccountOf replaces the IDs of guests by those of their accounts. Such rows get no Contact, so that the account's
 	// contact stays as it is.
 	AccountOf map[dems.UserID]dems.UserID
+	// HidesNames keeps guests' names out of the notes, because these may end up in a log.
+	HidesNames bool
 
 	// The remaining fields come from flags; see Set.
 

@@ -2,6 +2,7 @@ package sheet
 
 import (
 	"fmt"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -71,4 +72,16 @@ func Cut(text string, characters int) string {
 		return fmt.Sprintf("%.*s…", characters, text)
 	}
 	return text
+}
+
+// Initials shortens "Ann Lee" to "A… L…", and an address to "a…@…".
+func Initials(text string) string {
+	words := strings.Fields(text)
+	for i, word := range words {
+		words[i] = Cut(word, 1)
+		if strings.Contains(word, "@") {
+			words[i] += "@…"
+		}
+	}
+	return strings.Join(words, " ")
 }

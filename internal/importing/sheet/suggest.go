@@ -275,17 +275,21 @@ func (r *Reading) noteIgnored(l *layout) {
 		// The console hides this note, and knows it by the words "to read such a column".
 		r.note("%s; to read such a column, say what it contains with --column HEADING=MEANING; if it is not "+
 			"needed, %s hides this note",
-			l.listValues(unread), l.flag(unread[0], colIgnored, ""))
+			l.listValues(unread, r.options.HidesNames), l.flag(unread[0], colIgnored, ""))
 	}
 }
 
 // listValues shows the first value of the first few columns.
-func (l *layout) listValues(indexes []int) string {
+func (l *layout) listValues(indexes []int, hidesNames bool) string {
 	const listed = 4
 
 	var values []string
 	for _, i := range indexes[:min(len(indexes), listed)] {
-		values = append(values, fmt.Sprintf("%s has %s", l.heading(i), Excerpt(l.profiles[i].samples[0])))
+		sample := l.profiles[i].samples[0]
+		if hidesNames && l.hasBookings() { // any column of a guest list may have names
+			sample = Initials(sample)
+		}
+		values = append(values, fmt.Sprintf("%s has %s", l.heading(i), Excerpt(sample)))
 	}
 	return strings.Join(values, ", ")
 }

@@ -189,6 +189,7 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 		return err
 	}
 
+	options.HidesNames = !p.ShowsNames(p.Stdout) || !p.ShowsNames(p.Stderr) // the notes can go to both
 	if err := j.prepare(ctx, options); err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 // showColumns prints which column is read as which field, with its first value. An unattended import of events, or of
 // bookings with IDs, prints nothing, because it involves no guesses about people.
 func (j *importJob) showColumns(p *cli.Program, tables []sheet.Table) {
-	for _, table := range tables {
+	for _, table := range shownTables(tables, p.ShowsNames(p.Stderr)) {
 		if !j.dryRun && !p.Chatty && !slices.ContainsFunc(table.Columns, isPersonal) {
 			continue
 		}
@@ -20,7 +20,7 @@ func (j *importJob) showColumns(p *cli.Program, tables []sheet.Table) {
 		for _, column := range table.Columns {
 			if fields := fieldsOf(column); len(fields) > 0 && len(column.Samples) > 0 {
 				p.Note(fmt.Sprintf("%s is read as %s, such as %s",
-					nameColumn(table, column), strings.Join(fields, " and "), sampleOf(column, p.Chatty)))
+					nameColumn(table, column), strings.Join(fields, " and "), sheet.Excerpt(column.Samples[0])))
 			}
 		}
 	}
@@ -41,21 +41,32 @@ func fieldsOf(column sheet.Column) []string {
 
 func isPersonal(column sheet.Column) bool { return column.Contact != "" || column.Meaning == "person" }
 
-// sampleOf quotes the first value of column. Outside a terminal, it shows only how a name or an address begins, because
-// the standard error of a scheduled import ends up in a log.
-func sampleOf(column sheet.Column, isTerminal bool) string {
-	sample := column.Samples[0]
-	mayBePersonal := isPersonal(column) || column.Meaning == "customerID" || strings.Contains(sample, "@")
-	if isTerminal || !mayBePersonal {
-		return sheet.Excerpt(sample)
+// shownTables returns tables as they may be printed. Unless showsNames is true, the samples that may be names or addresses
+// are cut to their initials.
+func shownTables(tables []sheet.Table, showsNames bool) (shown []sheet.Table) {
+	if showsNames {
+		return tables
 	}
 
-	words := strings.Fields(sample)
-	for i, word := range words {
-		words[i] = sheet.Cut(word, 1)
-		if strings.Contains(word, "@") {
-			words[i] += "@…"
+	for _, table := range tables {
+		table.Columns = slices.Clone(table.Columns)
+		for i, column := range table.Columns {
+			table.Columns[i].Samples = maskedSamples(column)
+		}
+		shown = append(shown, table)
+	}
+	return shown
+}
+
+func maskedSamples(column sheet.Column) []string {
+	isIgnored := len(fieldsOf(column)) == 0 // it may contain anything
+	mayBePersonal := isIgnored || isPersonal(column) || column.Meaning == "customerID"
+
+	samples := slices.Clone(column.Samples)
+	for i, sample := range samples {
+		if mayBePersonal || strings.Contains(sample, "@") {
+			samples[i] = sheet.Initials(sample)
 		}
 	}
-	return sheet.Excerpt(strings.Join(words, " "))
+	return samples
 }

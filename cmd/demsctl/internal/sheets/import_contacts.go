@@ -40,7 +40,8 @@ func (s importSender) WriteContacts(ctx context.Context, writes []dems.ContactWr
 
 // showUnconfirmed prints the contacts that await a confirmation. The error that follows has only their IDs.
 func (j *importJob) showUnconfirmed(p *cli.Program) error {
-	changes := slices.DeleteFunc(slices.Collect(j.plan.ContactChanges()), func(c importer.ContactChange) bool { return !c.Unconfirmed })
+	showsNames := p.ShowsNames(p.Stdout)
+	changes := slices.DeleteFunc(contactChanges(j.plan, showsNames), func(c importer.ContactChange) bool { return !c.Unconfirmed })
 	if len(changes) == 0 {
 		return nil
 	}
@@ -48,31 +49,56 @@ func (j *importJob) showUnconfirmed(p *cli.Program) error {
 	report := importer.ContactReport{ContactCounts: *j.plan.ContactCounts(), Changes: changes}
 	return p.EmitTextValue(map[string]any{"contacts": report}, func(page io.Writer) {
 		for _, change := range changes {
-			fmt.Fprintln(page, describeContact(change))
+			fmt.Fprintln(page, describeContact(change, showsNames))
+		}
+		if !showsNames {
+			fmt.Fprintln(page, "To see the names and addresses, pass --names.")
 		}
 	})
 }
 
+// contactChanges returns what plan would do to contacts. It has their names and addresses only if showsNames is true.
+func contactChanges(plan *importer.Plan, showsNames bool) (changes []importer.ContactChange) {
+	for c := range plan.ContactChanges() {
+		if !showsNames {
+			c.Name, c.Email = "", ""
+			c.PreviousName, c.PreviousEmail = "", ""
+		}
+		changes = append(changes, c)
+	}
+	return changes
+}
+
 // describeContact says what a row would do to a contact.
-func describeContact(c importer.ContactChange) string {
+func describeContact(c importer.ContactChange, showsNames bool) string {
 	after, before := cli.Mailbox(c.Name, c.Email), cli.Mailbox(c.PreviousName, c.PreviousEmail)
 	would := "would"
 	if c.Unconfirmed {
 		would = "if confirmed, would"
 	}
 
+	var action string
 	switch {
-	case c.Conflict == importer.SimilarGuest:
+	case c.Conflict == importer.SimilarGuest && showsNames:
 		return fmt.Sprintf("%s: %s may already be booked as %s", c.Location, after, before)
+	case c.Conflict == importer.SimilarGuest:
+		return fmt.Sprintf("%s: this guest may already be booked under another name or address", c.Location)
 	case c.Outcome == dems.Updated:
-		return fmt.Sprintf("%s: %s change the contact of %s: %s -> %s", c.Location, would, c.Customer, before, after)
+		action = fmt.Sprintf("change the contact of %s", c.Customer)
+		after = before + " -> " + after
 	case c.Conflict == importer.OtherBookings:
-		return fmt.Sprintf("%s: %s store a contact for %s, who has other bookings: %s", c.Location, would, c.Customer, after)
+		action = fmt.Sprintf("store a contact for %s, who has other bookings", c.Customer)
+	default:
+		action = fmt.Sprintf("store a contact for %s", c.Customer)
 	}
-	return fmt.Sprintf("%s: %s store a contact for %s: %s", c.Location, would, c.Customer, after)
+
+	if showsNames {
+		action += ": " + after
+	}
+	return fmt.Sprintf("%s: %s %s", c.Location, would, action)
 }
 
-// contacts returns the report on contacts, or nil. Only that of a dry run has names.
+// contacts returns the report on contacts, or nil. Only that of a dry run lists the changes.
 func (r *importReport) contacts() *importer.ContactReport {
 	if r.tally.Contacts == nil {
 		return nil
@@ -80,7 +106,7 @@ func (r *importReport) contacts() *importer.ContactReport {
 
 	report := &importer.ContactReport{ContactCounts: *r.tally.Contacts}
 	if r.dryRun {
-		report.Changes = slices.Collect(r.plan.ContactChanges())
+		report.Changes = contactChanges(r.plan, r.showsNames)
 	}
 	return report
 }
@@ -89,7 +115,7 @@ func (r *importReport) contacts() *importer.ContactReport {
 func (r *importReport) writeContacts() {
 	if report := r.contacts(); report != nil {
 		for _, change := range report.Changes {
-			fmt.Fprintln(r.output, cli.Legible(describeContact(change)))
+			fmt.Fprintln(r.output, cli.Legible(describeContact(change, r.showsNames)))
 		}
 
 		parts := []string{fmt.Sprintf("%d new, %d changed, %d unchanged", report.Created, report.Updated, report.Unchanged)}

@@ -28,6 +28,8 @@ type importReport struct {
 	notes     []string
 	isInDoubt bool // see importer.Plan.Doubt
 
+	showsNames bool // see cli.Program.ShowsNames
+
 	problems *importer.Problems
 	causes   map[int]string // for --rejects, or nil
 
@@ -64,6 +66,7 @@ func newImportReport(p *cli.Program, j *importJob) *importReport {
 	r := &importReport{
 		plan: j.plan, dryRun: j.dryRun, asJSON: p.Output == "json", problems: &j.plan.Problems, isInDoubt: j.plan.Doubt() != "",
 		notes: append(append([]string{}, j.file.Notes...), j.plan.Notes()...), output: bufio.NewWriter(p.Stdout), meter: j.meter,
+		showsNames: p.ShowsNames(p.Stdout),
 	}
 	r.tally = j.plan.NewTally(r)
 	if j.rejects != "" {
@@ -197,8 +200,8 @@ func (r *importReport) writeJSON(complete bool) {
 	}
 
 	var tables []sheet.Table
-	if r.dryRun { // their samples may be names
-		tables = r.plan.Tables()
+	if r.dryRun {
+		tables = shownTables(r.plan.Tables(), r.showsNames)
 	}
 
 	rest, _ := json.Marshal(struct { // numbers and strings always have a JSON form
