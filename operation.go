@@ -347,8 +347,7 @@ func (c *Command) Advice(code Code) string {
 	case code == ForbiddenRole && c.By.IsDoor():
 		return "The door role can only browse events and check tickets in and out."
 	case code == ForbiddenRole && c.By.IsCustomer() && !c.Op.ForManagers():
-		return "This is a paid event, so only shops and managers can book, swap and cancel. " +
-			"Customers can hold seats and join the waiting list."
+		return "This is a paid event, so only shops and managers can book, swap and cancel. Ask the organiser."
 	case code == ForbiddenCity && c.Op.description().Permission == DoorOfCity:
 		return "Door staff and managers can check tickets in only for events in their own city."
 	case code == AlreadyCheckedIn && c.Op != CheckIn:
@@ -461,6 +460,9 @@ func (c *Catalogue) Parse(r Request) (Command, error) {
 		p := firstChecked(wrong)
 		if p == field.LaterParameter {
 			p = r.wrongLaterDetail(command.Event.ID, command.Patch.Details)
+		}
+		if p == ParamDate && command.Patch.Details.Date.Valid() { // it is well formed, so it differs from the date in a short ID
+			return Command{}, newError(MalformedRequest, field.FixedDateAdvice(command.Event.ID))
 		}
 		if p == ParamTo && command.canMoveTo() { // the target is well formed, so the error is that its type does not exist
 			return Command{}, c.Cities.explain(ParamEventType, command.To.TypeName)

@@ -97,7 +97,7 @@ func TestMistakesInTheCatalogueAreNamedAndNotSent(t *testing.T) {
 		"label must be text": failure(api.AddType(ctx, "play", "a\nb")),
 		"in the same city":   failure(api.RemoveEventTo(ctx, short, ownKey(t, "play/MTL:a"))),
 		"a type and an ID":   failure(api.RemoveEventTo(ctx, short, dems.EventKey{})),
-		"the date in the ID": dated(dems.Details{Date: dems.Date{Year: 31, Month: 5, Day: 11}}),
+		"add a new event":    dated(dems.Details{Date: dems.Date{Year: 31, Month: 5, Day: 11}}),
 		"not before date":    dated(dems.Details{EndDate: dems.Date{Year: 31, Month: 5, Day: 9}}),
 		"invalid_event_typ":  failure(api.Browse(ctx, dems.Browse{Type: dems.OwnType})),
 	} {

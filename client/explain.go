@@ -74,7 +74,7 @@ func explainDetails(details *dems.Details, id dems.EventID) string {
 	}
 
 	if details.Has(dems.ParamDate) && details.Date != id.Date {
-		return field.Of(dems.ParamDate).Advice()
+		return field.FixedDateAdvice(id)
 	}
 	return field.Of(dems.ParamEndDate).Advice()
 }

@@ -130,6 +130,10 @@ func readAddition(c *dems.Command, flags *pflag.FlagSet) (err error) {
 		return err
 	}
 
+	if err := checkDateInID(c); err != nil {
+		return err
+	}
+
 	c.If, err = readCondition(flags, "event")
 	if err != nil {
 		return err
@@ -153,6 +157,18 @@ func readAddition(c *dems.Command, flags *pflag.FlagSet) (err error) {
 	}
 	c.Capacity = uint32(seats)
 	return nil
+}
+
+// checkDateInID rejects a --date that differs from the one in a short ID. Unlike the client's own check, it also applies
+// to a dry run, and gives the commands that move the guests.
+func checkDateInID(c *dems.Command) error {
+	moved := c.Event
+	moved.ID.Date = c.Patch.Apply(dems.Details{Date: c.Event.ID.Date}).Date
+	if c.Event.ID.IsOwn() || !moved.ID.Date.Valid() || moved == c.Event {
+		return nil
+	}
+	return dems.Errorf(dems.MalformedRequest, "%s For example:\n  demsctl event add %s --capacity SEATS\n"+
+		"  demsctl event remove %s --bookings rebook --to %[2]s", field.FixedDateAdvice(c.Event.ID), moved, c.Event)
 }
 
 // readCondition parses --if-revision and --if-absent of an event or an order.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -136,7 +137,12 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 		fmt.Fprintln(p.Stderr, string(problemDocument(failed)))
 		return
 	}
-	fmt.Fprintf(p.Stderr, "demsctl: %s%s\n", p.Place, cli.Printable(err.Error()))
+	message := err.Error()
+	if ok {
+		detail := cmp.Or(failed.Detail, failed.Code.Advice())
+		message = strings.Replace(message, detail, cli.InOwnTerms(detail), 1)
+	}
+	fmt.Fprintf(p.Stderr, "demsctl: %s%s\n", p.Place, cli.Printable(message))
 	if ok && failed.Key != "" && cli.ExitStatus(err) == cli.ExitIndeterminate {
 		fmt.Fprintf(p.Stderr, "demsctl: to find out the outcome, run the same command again with --idempotency-key %s\n",
 			failed.Key)

@@ -155,3 +155,9 @@ func (f *Field) Advice() string {
 	}
 	return fmt.Sprintf("%s must be a whole number from %d to %d.", f.Name, f.Min, f.Max)
 }
+
+// FixedDateAdvice is the message for a date that differs from the one in the short event ID id.
+func FixedDateAdvice(id fmt.Stringer) string {
+	return fmt.Sprintf("The date is part of the event ID %s, so you can change only the times and venue. To use another date, "+
+		"add a new event on that date, then remove this one and move its bookings to the new event.", id)
+}
