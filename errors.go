@@ -244,7 +244,7 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	ContactNotFound: {"contact_not_found", "No such contact",
 		"No name or email address is stored for this customer. The contact may have been erased."},
 	InvalidSignInCode: {"invalid_sign_in_code", "Invalid sign-in code",
-		"The code is wrong or has expired. Check it, or ask for a new one."},
+		"The code is wrong, was already used, or has expired. Check it, or ask for a new one."},
 	NameRequired: {"name_required", "Name required",
 		"This address has no account yet. Send the request again with a name."},
 	SeveralAccounts: {"several_accounts", "Several accounts",

@@ -13,6 +13,7 @@ const (
 	MarkUndeliverable // marks a contact's address, unless it has changed
 	WriteOutbox       // changes the outbox by compare-and-swap
 	QueueMail         // adds a manager's messages to the outbox
+	SpendProofs       // ends the sign-in codes and links of an account's address
 	internalOpsEnd
 )
 
@@ -27,6 +28,8 @@ var internalDescriptions = [internalOpsEnd - firstInternalOp]Description{
 	// The outbox is bounded, and only a write empties it. These effects let guests get their mail while a disk is nearly full.
 	WriteOutbox - firstInternalOp: {Name: "writeOutbox", Effect: Removes, Level: 10},
 	QueueMail - firstInternalOp:   {Name: "queueMail", Effect: Changes, Level: 10},
+	// A guest has to sign in before she can cancel anything, so this must work while a disk is nearly full, too.
+	SpendProofs - firstInternalOp: {Name: "spendProofs", Effect: Removes, Level: 11},
 }
 
 // IsInternal reports whether o is a write that only front ends can build, such as PutContact.

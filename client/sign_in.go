@@ -19,6 +19,8 @@ type SignIn struct {
 	City dems.City `json:"city,omitzero"`
 	// Customer chooses an account if the address has several.
 	Customer dems.UserID `json:"customerID,omitzero"`
+	// DryRun only checks whom the code or link signs in. It spends nothing, creates no account, and returns no token.
+	DryRun bool `json:"dryRun,omitzero"`
 }
 
 // Account is a customer who can sign in by email.
@@ -71,7 +73,8 @@ func (c *Client) RequestSignInWithReceipt(ctx context.Context, email string) (*S
 
 // CreateAccountToken exchanges a code or a link for a token, and creates an account if the address has none. It fails
 // with dems.NameRequired if that needs a name, and with dems.SeveralAccounts if the guest has to choose from
-// Error.Accounts. It needs no token, and is safe to retry. The user log does not record it.
+// Error.Accounts. A token spends the code and the link, but a retry within a minute still succeeds. It needs no token.
+// The user log does not record it.
 func (c *Client) CreateAccountToken(ctx context.Context, signIn SignIn) (*AccountToken, error) {
 	return fetch[AccountToken](ctx, c, &request{method: http.MethodPost, path: "/v1/account-tokens", body: signIn, user: c.user})
 }

@@ -91,7 +91,12 @@ func ContactSearchFields(c *Codec, search **ContactSearch) {
 type FoundContacts struct {
 	Contacts []Contact
 	More     bool // more contacts match than one answer can have
+
+	Cutoff ProofCutoff // of the address, if the search is for its accounts
 }
+
+// cutoffTag is that of FoundContacts.Cutoff.
+const cutoffTag Tag = 1
 
 // AppendFoundContacts appends the encoding of found to dst.
 func AppendFoundContacts(dst []byte, found *FoundContacts) []byte {
@@ -106,4 +111,10 @@ func DecodeFoundContacts(data []byte) (FoundContacts, error) {
 func foundContactsFields(c *Codec, found *FoundContacts) {
 	List(c, &found.Contacts, dems.MaxPage, minUserBytes, ContactFields)
 	c.Flag(&found.More)
+
+	list := c.Tagged()
+	if list.Field(cutoffTag, found.Cutoff != ProofCutoff{}) {
+		ProofCutoffFields(c, &found.Cutoff)
+	}
+	list.End()
 }

@@ -30,7 +30,7 @@ type contactTable struct {
 // contactVersions are the log indexes that reads of contacts report as their versions; see findContacts.
 type contactVersions struct {
 	changed uint64 // of the last change to any contact
-	removed uint64 // of the last entry that erased a contact, or took an account away from an address
+	removed uint64 // of the last entry that erased a contact, took an account away from an address, or expired a cutoff
 }
 
 // contact is a cluster.Contact in 64 bytes and one string. It is never changed in place, because snapshots share it.

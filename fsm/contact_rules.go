@@ -42,6 +42,7 @@ func (m *Machine) operateOnContact(command *dems.Command, result *dems.Result) d
 
 	if code == dems.OK {
 		result.Customer = command.Customer
+		m.cutOffLostAddress(former, command.Time)
 	}
 	return code
 }

@@ -26,12 +26,15 @@ func (m *Machine) findContacts(search *cluster.ContactSearch) (found cluster.Fou
 
 	case search.Address != "":
 		best := bestContacts{limit: dems.MaxFoundContacts}
-		version = t.removed
+		cutoff := m.cutoffs.of(search.Address)
+		version = max(t.removed, cutoff.index)
 		for c := range t.accountsOf(search.Address) {
 			best.add(rankedContact{contact: c})
 			version = max(version, c.version())
 		}
-		return best.found(), version
+		found = best.found()
+		found.Cutoff = cutoff.ProofCutoff
+		return found, version
 	}
 
 	for _, customer := range search.Customers {
@@ -57,6 +60,7 @@ func (m *Machine) stepsOfContacts(search *cluster.ContactSearch) int {
 // and their customers.
 func (m *Machine) freezeContacts(frozen *Machine, q *cluster.Query) {
 	frozen.contacts = m.contacts.recordsAndIndexes()
+	frozen.cutoffs = m.cutoffs.copy()
 
 	readsSeats := q.Contacts != nil && q.Contacts.Before != dems.Date{} // it previews a pruning; see isPrunable
 	if readsSeats {

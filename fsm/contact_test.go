@@ -27,10 +27,11 @@ func maxLevelScenario(t testing.TB) scenario {
 	return scenario{h}
 }
 
-// contactMachine returns a machine with an account, a contact without an address, and an erasure.
+// contactMachine returns a machine with an account, a contact without an address, and two erased accounts.
 func contactMachine(t *testing.T) *Machine {
 	s := maxLevelScenario(t)
-	s.ok(putAccount("ann", "Zoe@example.org"), putName("bob", "Bob"), putName("cat", "Cat"), erasure("cat"))
+	s.ok(putAccount("ann", "Zoe@example.org"), putName("bob", "Bob"), putAccount("cat", "cat@example.org"), erasure("cat"))
+	s.ok(putAccount("dan", "dan@example.org"), erasure("dan"))
 	return s.machine
 }
 

@@ -95,6 +95,7 @@ const (
 	contactVersionsSeed
 	outboxSummarySeed
 	outboxRecordSeed
+	proofCutoffSeed
 )
 
 // seedFor combines kind, which is one of the seeds above, with number, such as the tag of a record's owner. The hash of
@@ -264,6 +265,7 @@ func (s *state) sums(p *pace) (cities []sum, common sum) {
 	}
 	common.addSum(s.catalogue.recompute())
 	common.addSum(s.contacts.recompute(p))
+	common.addSum(s.cutoffs.recompute(p))
 	common.addSum(s.outbox.recompute(p))
 	common.addSum(s.registry.recompute())
 	common.addSum(s.sessions.recompute())

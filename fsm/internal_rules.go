@@ -26,6 +26,8 @@ func (m *Machine) operateInternal(command *dems.Command, result *dems.Result) de
 	switch command.Op {
 	case dems.PutContact, dems.EraseContact, dems.AddAccount, dems.MarkUndeliverable:
 		return m.operateOnContact(command, result)
+	case dems.SpendProofs:
+		return m.spendProofs(command)
 	case dems.WriteOutbox:
 		return m.writeOutbox(command, result)
 	case dems.QueueMail:

@@ -28,6 +28,7 @@ func (m *Machine) Snapshot() *Snapshot {
 	s.customers = customerTable{Table: m.customers.Table, forgottenAt: slices.Clone(m.customers.forgottenAt)}
 	s.orders = orderTable{Table: m.orders.Table}
 	s.contacts = m.contacts.records()
+	s.cutoffs = m.cutoffs.copy()
 	s.outbox = m.outbox.copy()
 	s.keys, s.sessions.open = m.keys.copy(), slices.Clone(m.sessions.open)
 	s.registry.nodes, s.registry.frontEnds = slices.Clone(m.registry.nodes), slices.Clone(m.registry.frontEnds)
@@ -107,6 +108,7 @@ const (
 	contactBlock
 	outboxSummaryBlock
 	outboxRecordBlock
+	proofCutoffBlock // of level 11
 	blockKindCount
 )
 
@@ -175,4 +177,5 @@ func writeBlocks(out *snapshotWriter, m *state) {
 	}
 	out.writeContacts(&m.contacts)
 	out.writeOutbox(&m.outbox)
+	out.writeCutoffs(&m.cutoffs)
 }

@@ -93,6 +93,7 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 		contactBlock:           in.takeContact,
 		outboxSummaryBlock:     in.takeOutboxSummary,
 		outboxRecordBlock:      in.takeOutboxRecord,
+		proofCutoffBlock:       in.takeCutoff,
 	}
 	return in
 }

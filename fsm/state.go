@@ -21,6 +21,7 @@ type state struct {
 	customers   customerTable
 	orders      orderTable
 	contacts    contactTable
+	cutoffs     cutoffTable
 	outbox      outboxTable
 	codes       codeKeys
 	catalogue   catalogue

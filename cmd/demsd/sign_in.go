@@ -71,9 +71,9 @@ func (f *frontEndFlags) addAccounts(
 // accountStore implements signin.Cluster.
 type accountStore struct{ *frontend.Core }
 
-func (s accountStore) FindContacts(ctx context.Context, search cluster.ContactSearch) ([]cluster.Contact, error) {
+func (s accountStore) FindContacts(ctx context.Context, search cluster.ContactSearch) (cluster.FoundContacts, error) {
 	found, _, err := s.Contacts(ctx, search)
-	return found.Contacts, err
+	return found, err
 }
 
 func (s accountStore) Apply(ctx context.Context, command dems.Command) error {

@@ -39,7 +39,7 @@ type guestService interface {
 	CheckCode(ctx context.Context, address contact.Address, code string, network netip.Prefix) (signin.Proof, error)
 	OpenLink(ctx context.Context, link string) (signin.Proof, error)
 	Accounts(ctx context.Context, address contact.Address, choice signin.Choice) ([]cluster.Contact, error)
-	Issue(account cluster.Contact, proof signin.Proof) (token string, expires time.Time, err error)
+	Issue(ctx context.Context, account cluster.Contact, proof signin.Proof) (token string, expires time.Time, err error)
 	Forget(customer dems.UserID)
 }
 
@@ -94,11 +94,21 @@ type accountTokenBody struct {
 	Name       string `json:"name"`
 	City       string `json:"city"`
 	CustomerID string `json:"customerID"`
+	DryRun     bool   `json:"dryRun"`
 }
 
 type accountBody struct {
 	CustomerID dems.UserID `json:"customerID"`
 	Name       string      `json:"name,omitzero"`
+}
+
+// grantBody is the response of POST /v1/account-tokens. That of a dry run has no token.
+type grantBody struct {
+	Token   string    `json:"token,omitzero"`
+	Expires time.Time `json:"expires,omitzero"`
+	accountBody
+	signInBody
+	AfterLastSignIn bool `json:"afterLastSignIn,omitzero"`
 }
 
 // emailSignIn is the part of GET /v1/identity that tells the console whether to ask visitors for an address.
@@ -150,7 +160,7 @@ func (s *signInRoutes) request(ctx context.Context, x *exchange) error {
 	return x.encode(body)
 }
 
-// issue exchanges a code or a link for a token.
+// issue exchanges a code or a link for a token. A dry run only says whom that would sign in.
 func (s *signInRoutes) issue(ctx context.Context, x *exchange) error {
 	if s.service == nil {
 		return signin.ErrOff
@@ -171,22 +181,25 @@ func (s *signInRoutes) issue(ctx context.Context, x *exchange) error {
 	accounts, err := s.service.Accounts(ctx, visit.Address, choice)
 	switch {
 	case errors.Is(err, dems.NameRequired):
-		return askGuest(x, dems.NameRequired, visit, nil)
+		return askGuest(x, dems.NameRequired, proof, nil)
 	case err != nil:
 		return err
 	case len(accounts) > 1:
-		return askGuest(x, dems.SeveralAccounts, visit, s.describeChoices(ctx, accounts))
+		return askGuest(x, dems.SeveralAccounts, proof, s.describeChoices(ctx, accounts))
 	}
 
 	account := accounts[0]
-	token, expires, err := s.service.Issue(account, proof)
 	x.auditFields = []any{"customer", account.Customer.String()}
-	return x.answer(struct {
-		Token   string    `json:"token"`
-		Expires time.Time `json:"expires"`
-		accountBody
-		signInBody
-	}{token, expires, accountBody{account.Customer, account.Name}, signInBodyOf(visit)}, err)
+	granted := grantBody{
+		accountBody: accountBody{account.Customer, account.Name}, signInBody: signInBodyOf(visit),
+		AfterLastSignIn: proof.IsAfterLastSignIn(),
+	}
+	if body.DryRun {
+		x.auditFields = append(x.auditFields, "dryRun", true)
+	} else {
+		granted.Token, granted.Expires, err = s.service.Issue(ctx, account, proof)
+	}
+	return x.answer(granted, err)
 }
 
 // prove checks the code or the link in body.
@@ -216,6 +229,9 @@ func (s *signInRoutes) parseChoice(ctx context.Context, body *accountTokenBody, 
 	if choice.Name, err = contact.ParseName(body.Name); err != nil {
 		return choice, err
 	}
+	if body.DryRun {
+		choice.Name = "" // without a name, no account is created
+	}
 	choice.City, err = s.homeCity(ctx, body.City, visit)
 	return choice, err
 }
@@ -240,14 +256,15 @@ func (s *signInRoutes) homeCity(ctx context.Context, text string, visit signin.V
 }
 
 // askGuest responds with the error code, and with what a page needs to ask the guest for a name or for one of accounts.
-func askGuest(x *exchange, code dems.Code, visit signin.Visit, accounts []accountChoice) error {
+func askGuest(x *exchange, code dems.Code, proof signin.Proof, accounts []accountChoice) error {
 	x.code = code
 	x.status = api.StatusOf(code)
 	body := struct {
 		dems.Problem
-		Email    string          `json:"email"`
-		Accounts []accountChoice `json:"accounts,omitzero"`
-	}{Problem: code.Problem(x.status, ""), Email: visit.Address.Typed, Accounts: accounts}
+		Email           string          `json:"email"`
+		Accounts        []accountChoice `json:"accounts,omitzero"`
+		AfterLastSignIn bool            `json:"afterLastSignIn,omitzero"`
+	}{Problem: code.Problem(x.status, ""), Email: proof.Address.Typed, Accounts: accounts, AfterLastSignIn: proof.IsAfterLastSignIn()}
 
 	err := x.encode(body)
 	x.header.Set("Content-Type", "application/problem+json")

@@ -42,7 +42,7 @@ func (fakeAccounts) Accounts(_ context.Context, _ contact.Address, choice signin
 	return []cluster.Contact{{Contact: dems.Contact{Customer: dems.UserID{City: choice.City, Role: dems.Customer, Name: "new"}}}}, nil
 }
 
-func (fakeAccounts) Issue(cluster.Contact, signin.Proof) (string, time.Time, error) {
+func (fakeAccounts) Issue(context.Context, cluster.Contact, signin.Proof) (string, time.Time, error) {
 	return "token", restTime, nil
 }
 
@@ -64,6 +64,7 @@ func TestSignInBodies(t *testing.T) {
 		{accountTokensPath, `{"email":"zoe@example.org","code":"1"}`, "MTLC:new"},
 		{accountTokensPath, `{"link":"play/TOR:hamlet"}`, "TORC:new"},
 		{accountTokensPath, `{"link":"play/TOR:hamlet"}`, `"eventType":"play","eventID":"TOR:hamlet"`},
+		{accountTokensPath, `{"link":"play/TOR:hamlet","dryRun":true}`, `{"customerID":"TORC:new"`}, // a token would come first
 	} {
 		response, body := send(t, h, call{method: "POST", target: test.path, body: test.body})
 		quotesRequest := response.StatusCode >= 400 && strings.Contains(body, "zoe")

@@ -85,6 +85,12 @@ func MarkUndeliverable(customer dems.UserID, canonical string, now time.Time) de
 	return commandOf(dems.MarkUndeliverable, dems.UserID{}, customer, now, cluster.ContactChange{Address: canonical})
 }
 
+// SpendProofs returns the command with which a front end ends the sign-in codes and links of customer's address.
+func SpendProofs(customer dems.UserID, use cluster.ProofUse, now time.Time) dems.Command {
+	payload := cluster.Append(nil, &use, cluster.ProofUseFields)
+	return dems.Command{Op: dems.SpendProofs, Time: now.UTC().Truncate(time.Millisecond), Customer: customer, Payload: &payload}
+}
+
 func commandOf(op dems.Op, by, customer dems.UserID, now time.Time, change cluster.ContactChange) dems.Command {
 	payload := cluster.Append(nil, &change, cluster.ContactChangeFields)
 	return dems.Command{Op: op, Time: now.UTC().Truncate(time.Millisecond), By: by, Customer: customer, Payload: &payload}

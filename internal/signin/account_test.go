@@ -52,7 +52,7 @@ func TestCodeAndLinkWorkOnlyWithTheirKeyAndCluster(t *testing.T) {
 	live, rehearsal := cluster.ID{1}, cluster.ID{2}
 	var visit Visit
 	visit.Address.Typed = "ann@example.org"
-	code, link := ours.code(codeSubject{cluster: live, address: "ann@example.org"}, now), ours.seal(live, visit, now)
+	code, link := ours.code(codeSubject{cluster: live, address: "ann@example.org"}, now), ours.seal(live, linkContent{Visit: visit, made: now})
 
 	for name, c := range map[string]struct {
 		key  *key
@@ -63,7 +63,7 @@ func TestCodeAndLinkWorkOnlyWithTheirKeyAndCluster(t *testing.T) {
 		"another key":     {theirs, live, false},
 		"another cluster": {ours, rehearsal, false},
 	} {
-		_, _, opens := c.key.open(c.id, link, now)
+		_, opens := c.key.open(c.id, link, now)
 		_, accepts := c.key.acceptsCode(codeSubject{cluster: c.id, address: "ann@example.org"}, code, now)
 		if accepts != c.want || opens != c.want {
 			t.Errorf("%s: the code works: %t, the link: %t, want %t", name, accepts, opens, c.want)

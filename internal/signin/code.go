@@ -32,7 +32,7 @@ type codeSubject struct {
 	// testers share.
 	cluster cluster.ID
 	address string    // canonical
-	revoked time.Time // see Service.revocationOf
+	since   time.Time // see epoch.start
 }
 
 // code returns the code for subject in the minute of now, as a message shows it.
@@ -44,9 +44,9 @@ func (k *key) code(subject codeSubject, now time.Time) string {
 func (k *key) plainCode(subject codeSubject, now time.Time) string {
 	minute := now.Unix() / 60
 	text := slices.Concat(subject.cluster[:], binary.BigEndian.AppendUint64(nil, uint64(minute)), []byte(subject.address))
-	if minute <= subject.revoked.Unix()/60 {
-		// This changes all codes that were sent before the revocation, and yet allows a new one in the same minute.
-		text = binary.BigEndian.AppendUint64(append(text, 0), uint64(subject.revoked.UnixMilli()))
+	if minute <= subject.since.Unix()/60 {
+		// This changes all codes that were sent in an earlier epoch, and yet allows a new one in the same minute.
+		text = binary.BigEndian.AppendUint64(append(text, 0), uint64(subject.since.UnixMilli()))
 	}
 	return crockford.EncodeToString(keyedHash(k.codes, text))[:codeLength]
 }
@@ -57,7 +57,7 @@ func (k *key) acceptsCode(subject codeSubject, typed string, now time.Time) (sen
 	code := []byte(normalizeCode(typed))
 	for age := -clockSkew; age <= proofLifetime; age += time.Minute {
 		if made := now.Add(-age); hmac.Equal(code, []byte(k.plainCode(subject, made))) {
-			return later(made.Truncate(time.Minute), subject.revoked), true
+			return later(made.Truncate(time.Minute), subject.since), true
 		}
 	}
 	return time.Time{}, false

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/cluster"
 	"dems/internal/mail"
 	"dems/internal/mail/message"
 )
@@ -21,7 +20,7 @@ type request struct {
 	Visit
 	network    netip.Prefix
 	hasAccount bool
-	revoked    time.Time // see Service.revocationOf
+	epoch      epoch
 	retries    int       // so far, without those after throttling
 	retryUntil time.Time // zero if the message must not be retried
 	isExpected chan bool // set only for a delivery test; receives whether the guest can expect the message
@@ -34,9 +33,9 @@ func (r *request) audience() audience {
 	return newGuests
 }
 
-// recipient returns the name under which the messages to r's address are counted. A revocation changes it, because the
+// recipient returns the name under which the messages to r's address are counted. A new epoch changes it, because the
 // earlier messages then no longer work.
-func (r *request) recipient() string { return nameOf(r.Address.Canonical, r.revoked.UnixMilli()) }
+func (r *request) recipient() string { return nameOf(r.Address.Canonical, r.epoch.start().UnixMilli()) }
 
 // Receipt is the result of a request for a message.
 type Receipt struct {
@@ -68,16 +67,12 @@ func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix
 		return Receipt{}, errTooManyRequests
 	}
 
-	accounts, err := s.config.Cluster.FindContacts(ctx, cluster.ContactSearch{Address: visit.Address.Canonical})
-	if err != nil {
-		return Receipt{}, err
-	}
-	revoked, err := s.revocationOf(ctx, visit.Address)
+	state, err := s.readAddress(ctx, visit.Address)
 	if err != nil {
 		return Receipt{}, err
 	}
 	receipt := Receipt{MayNotArrive: s.limits.noteRequest(network, visit.Address)}
-	r := &request{Visit: visit, network: network, hasAccount: len(accounts) > 0, revoked: revoked}
+	r := &request{Visit: visit, network: network, hasAccount: len(state.Contacts) > 0, epoch: state.epoch()}
 	if !s.limits.takeMessage(r) {
 		return receipt, nil
 	}
@@ -110,10 +105,11 @@ func (s *Service) render(r *request) *message.Message {
 
 	// The message goes to the canonical address, because that is the one which the code proves.
 	site := s.config.Mailer.Site()
-	subject := codeSubject{cluster: id, address: r.Address.Canonical, revoked: r.revoked}
+	subject := codeSubject{cluster: id, address: r.Address.Canonical, since: r.epoch.start()}
 	now := time.Now()
 	// A link has its time in whole seconds, which must not be before a revocation in the same second.
-	link := site.URL + "/#" + LinkPrefix + active.seal(id, r.Visit, later(now, subject.revoked.Add(time.Second)))
+	content := linkContent{Visit: r.Visit, made: later(now, r.epoch.revoked.Add(time.Second)), cutoff: r.epoch.cutoff}
+	link := site.URL + "/#" + LinkPrefix + active.seal(id, content)
 	header := message.Header{To: subject.address, Date: now, Language: r.Language}
 	return site.SignIn(header, active.code(subject, now), link)
 }

@@ -50,7 +50,8 @@ func (r *Revocations) load() *revoked {
 func later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
 // revocationOf returns the time before which codes and links for address are void. A code proves an address and not an
-// account, so the revocation of any customer with that address counts, even one who may no longer sign in.
+// account, so the revocation of any customer with that address counts, even one who may no longer sign in. If that
+// customer has lost the address, its cluster.ProofCutoff takes over.
 func (s *Service) revocationOf(ctx context.Context, address contact.Address) (time.Time, error) {
 	current := s.config.Revocations.load()
 	if current.isUnknown {
@@ -60,13 +61,13 @@ func (s *Service) revocationOf(ctx context.Context, address contact.Address) (ti
 	if current.byAddress.Load() == nil {
 		byAddress := map[uint64]time.Time{}
 		for customers := range slices.Chunk(slices.Collect(maps.Keys(current.before)), dems.MaxPage) {
-			contacts, err := s.config.Cluster.FindContacts(ctx, cluster.ContactSearch{Customers: customers})
+			found, err := s.config.Cluster.FindContacts(ctx, cluster.ContactSearch{Customers: customers})
 			if err != nil {
 				return time.Time{}, err
 			}
-			for i := range contacts {
-				hash := maphash.String(addressSeed, contacts[i].Address)
-				byAddress[hash] = later(byAddress[hash], current.before[contacts[i].Customer])
+			for _, stored := range found.Contacts {
+				hash := maphash.String(addressSeed, stored.Address)
+				byAddress[hash] = later(byAddress[hash], current.before[stored.Customer])
 			}
 		}
 		current.byAddress.Store(&byAddress)

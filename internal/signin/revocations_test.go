@@ -22,7 +22,7 @@ func (s *site) signInTwice(issuer, server frontEnd, sent *message.Message) (resu
 		if err != nil {
 			return dems.CodeOf(err)
 		}
-		token, _, err := issuer.Issue(accounts[0], proof)
+		token, _, err := issuer.Issue(ctx, accounts[0], proof)
 		s.must(err)
 		return dems.CodeOf(server.verify(token))
 	}
@@ -41,6 +41,7 @@ func TestRevocationEndsOlderCodesAndLinks(t *testing.T) {
 						t.Errorf("%s: the code and the link give %v, want %v", what, got, want)
 					}
 				}
+				s.cutoffs = nil // so only the revocation can end a proof
 				ann, _ := s.register(f, "ann@example.org")
 				s.register(f, "bob@example.org")
 				uninformed := s.startFrontEnd()

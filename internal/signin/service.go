@@ -1,8 +1,8 @@
 // Package signin lets guests sign in with a code or a link that they get by email.
 //
 // It owns accounts.key, the codes, links and tokens that are made with it, and the limits on messages and guesses. It
-// stores nothing about a sign-in, so any front end can finish what another has begun. It never logs a code, a name or an
-// address. Only Service.Run starts goroutines, and it waits for them.
+// stores nothing until a token is issued, and then only in the cluster, so any front end can finish what another has
+// begun. It never logs a code, a name or an address. Only Service.Run starts goroutines, and it waits for them.
 package signin
 
 import (
@@ -21,7 +21,7 @@ import (
 type Cluster interface {
 	// ClusterID returns the cluster's ID, and whether it is known.
 	ClusterID() (cluster.ID, bool)
-	FindContacts(ctx context.Context, search cluster.ContactSearch) ([]cluster.Contact, error)
+	FindContacts(ctx context.Context, search cluster.ContactSearch) (cluster.FoundContacts, error)
 	// Apply executes command, and returns its rejection as an error.
 	Apply(ctx context.Context, command dems.Command) error
 }

@@ -41,6 +41,7 @@ type site struct {
 	mu       sync.Mutex
 	id       cluster.ID
 	contacts map[dems.UserID]cluster.Contact
+	cutoffs  map[string]cluster.ProofCutoff // by address; nil at a level that has none
 	index    uint64
 	reads    int
 	isDown   bool
@@ -58,6 +59,7 @@ type frontEnd struct {
 func run(t *testing.T, test func(s *site, f frontEnd)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{t: t, dir: t.TempDir(), id: cluster.ID{1}, contacts: map[dems.UserID]cluster.Contact{}, outcome: mail.Delivered}
+		s.cutoffs = map[string]cluster.ProofCutoff{}
 		s.must(access.CreateKey(s.dir, s.dir, "tokens"))
 		s.must(WriteKey(s.dir, s.dir))
 		test(s, s.startFrontEnd())
@@ -159,7 +161,7 @@ func (s *site) register(f frontEnd, address string) (cluster.Contact, string) {
 	s.t.Helper()
 	accounts, err := f.Accounts(s.t.Context(), s.address(address), Choice{Name: "Ann Lee", City: toronto})
 	s.must(err)
-	token, _, err := f.Issue(accounts[0], Proof{Sent: time.Now()})
+	token, _, err := f.Issue(s.t.Context(), accounts[0], Proof{Sent: time.Now(), spentFor: accounts[0].Customer}) // it spends nothing
 	s.must(err)
 	return accounts[0], token
 }
@@ -169,21 +171,21 @@ func (s *site) ClusterID() (id cluster.ID, isKnown bool) {
 	return id, true
 }
 
-func (s *site) FindContacts(_ context.Context, search cluster.ContactSearch) (found []cluster.Contact, _ error) {
+func (s *site) FindContacts(_ context.Context, search cluster.ContactSearch) (found cluster.FoundContacts, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reads++
 	switch {
 	case s.isDown:
-		return nil, &dems.Error{Code: dems.Unavailable}
+		return found, &dems.Error{Code: dems.Unavailable}
 	case len(search.Customers) > dems.MaxPage:
-		return nil, errors.New("too many customers")
+		return found, errors.New("too many customers")
 	case search.Address != "":
-		return s.accountsLocked(search.Address), nil
+		return cluster.FoundContacts{Contacts: s.accountsLocked(search.Address), Cutoff: s.cutoffs[search.Address]}, nil
 	}
 	for _, customer := range search.Customers {
 		if stored, has := s.contacts[customer]; has {
-			found = append(found, stored)
+			found.Contacts = append(found.Contacts, stored)
 		}
 	}
 	return found, nil
@@ -199,6 +201,10 @@ func (s *site) accountsLocked(address string) (found []cluster.Contact) {
 }
 
 func (s *site) Apply(_ context.Context, command dems.Command) error {
+	if command.Op == dems.SpendProofs {
+		return s.spendProofs(command)
+	}
+
 	var change cluster.ContactChange
 	cluster.ContactChangeFields(cluster.NewReader(*command.Payload), &change)
 	time.Sleep(time.Millisecond) // simultaneous attempts all read before the first one writes
@@ -212,6 +218,23 @@ func (s *site) Apply(_ context.Context, command dems.Command) error {
 	s.contacts[command.Customer] = cluster.Contact{
 		Contact: dems.Contact{Customer: command.Customer, Name: change.Name, SignIn: true}, Address: change.Address, AddressIndex: s.index,
 	}
+	return nil
+}
+
+func (s *site) spendProofs(command dems.Command) error {
+	use, err := cluster.Decode(*command.Payload, "use", cluster.ProofUseFields)
+	s.must(err)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	address := s.contacts[command.Customer].Address
+	switch {
+	case s.cutoffs == nil:
+		return &dems.Error{Code: dems.UpgradeRequired}
+	case s.cutoffs[address].At != use.Previous:
+		return &dems.Error{Code: dems.PreconditionFailed}
+	}
+	s.cutoffs[address] = cluster.ProofCutoff{At: use.At, Previous: use.Previous, Customer: command.Customer}
 	return nil
 }
 

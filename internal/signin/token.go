@@ -19,13 +19,16 @@ import (
 
 const tokenLifetime = 30 * day
 
-// Issue returns a token for account, and when it expires.
+// Issue spends proof, and returns a token for account, and when that expires.
 //
 // The token counts as issued when proof was sent. A front end learns of a revocation only after a moment, in which an
 // older code could otherwise get a token that the revocation doesn't end.
-func (s *Service) Issue(account cluster.Contact, proof Proof) (token string, expires time.Time, _ error) {
+func (s *Service) Issue(ctx context.Context, account cluster.Contact, proof Proof) (token string, expires time.Time, _ error) {
 	active, id, err := s.keyAndCluster()
 	if err != nil {
+		return "", time.Time{}, err
+	}
+	if err := s.spend(ctx, proof, account); err != nil {
 		return "", time.Time{}, err
 	}
 
@@ -79,7 +82,7 @@ var mailboxSeed = maphash.MakeSeed()
 
 // readBindings returns the current binding of each of customers who is an account.
 func (s *Service) readBindings(ctx context.Context, customers []dems.UserID) (map[dems.UserID]binding, error) {
-	contacts, err := s.config.Cluster.FindContacts(ctx, cluster.ContactSearch{Customers: customers})
+	read, err := s.config.Cluster.FindContacts(ctx, cluster.ContactSearch{Customers: customers})
 	if err != nil {
 		return nil, err
 	}
@@ -88,8 +91,8 @@ func (s *Service) readBindings(ctx context.Context, customers []dems.UserID) (ma
 		return nil, err
 	}
 
-	found := make(map[dems.UserID]binding, len(contacts))
-	for _, account := range contacts {
+	found := make(map[dems.UserID]binding, len(read.Contacts))
+	for _, account := range read.Contacts {
 		if account.SignIn {
 			mailbox := maphash.String(mailboxSeed, contact.Address{Canonical: account.Address}.Mailbox())
 			found[account.Customer] = binding{claim: active.binding(id, account), mailbox: strconv.FormatUint(mailbox, 36)}

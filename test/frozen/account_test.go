@@ -65,7 +65,7 @@ func verifyAccountTokens(t *testing.T, pki string, accounts storedAccounts) {
 	check(t, err)
 	found, err := accounts.FindContacts(t.Context(), cluster.ContactSearch{Address: "zoe@example.org"})
 	check(t, err)
-	if len(found) != 1 || found[0].Customer != guest.User || guest.Account == "" {
+	if len(found.Contacts) != 1 || found.Contacts[0].Customer != guest.User || guest.Account == "" {
 		t.Errorf("the token is that of %+v, want the account %+v", guest, found)
 	}
 
@@ -109,10 +109,9 @@ type storedAccounts struct{ machine *fsm.Machine }
 
 func (s storedAccounts) ClusterID() (cluster.ID, bool) { return s.machine.Topology().Cluster, true }
 
-func (s storedAccounts) FindContacts(_ context.Context, search cluster.ContactSearch) ([]cluster.Contact, error) {
+func (s storedAccounts) FindContacts(_ context.Context, search cluster.ContactSearch) (cluster.FoundContacts, error) {
 	answer := s.machine.Query(&cluster.Query{Kind: cluster.ContactQuery, Contacts: &search})
-	found, err := cluster.DecodeFoundContacts(answer.Result)
-	return found.Contacts, err
+	return cluster.DecodeFoundContacts(answer.Result)
 }
 
 func (storedAccounts) Apply(context.Context, dems.Command) error { return errors.ErrUnsupported }
