@@ -47,7 +47,7 @@ type Identity struct {
 	// Account is set if the token is from AccountIssuer. Such a token is valid only while Account matches the customer's
 	// contact, which a Verifier can't check.
 	Account string
-	// Mailbox is equal for accounts whose addresses differ only in a +tag. The check of Account sets it. It reveals no
+	// Mailbox is equal for accounts whose addresses reach the same person. The check of Account sets it. It reveals no
 	// address, and is valid only in this process.
 	Mailbox string
 }

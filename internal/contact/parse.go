@@ -48,16 +48,6 @@ type Address struct {
 	Canonical string // for comparisons: in ASCII lower case, with the domain in punycode
 }
 
-// Mailbox returns the canonical address without its +tag. Most providers deliver all tags to the same person.
-func (a Address) Mailbox() string {
-	local, domain, _ := strings.Cut(a.Canonical, "@")
-	local, _, _ = strings.Cut(local, "+")
-	return local + "@" + domain
-}
-
-// HasTag reports whether the address has a +tag.
-func (a Address) HasTag() bool { return strings.Contains(a.Canonical, "+") }
-
 var domains = idna.New(idna.MapForLookup(), idna.BidiRule(), idna.VerifyDNSLength(true))
 
 // ParseAddress parses a bare address, such as ana@example.org. It rejects display names, lists, quotes and IP addresses.

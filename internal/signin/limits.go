@@ -28,25 +28,27 @@ const (
 	// only after an erasure. A class may use +tags of its teacher's mailbox.
 	addressAccounts = 3
 	mailboxAccounts = classSize
-	// tagMessages is how many messages a day may go to all +tags of a mailbox.
-	tagMessages = mailboxAccounts * 3 / 2
+	// aliasMessages is how many messages a day may go to all aliases of a mailbox, apart from first requests.
+	aliasMessages = mailboxAccounts * 3 / 2
 )
 
 // limits has all limits on signing in. None counts the guesses for an address across networks, because anybody could
-// use that up to lock its owner out.
+// use that up to lock its owner out. For the same reason, a network's first requests pass the limits that it shares with
+// others; see reserve.
 type limits struct {
 	requests       *ratelimit.Limiter // for a message, by network
 	recipients     *ratelimit.Limiter // messages, by request.recipient
-	shares         *ratelimit.Limiter // messages, by network and by whether the address has an account
-	guesses        *ratelimit.Limiter // wrong codes, by network and address
-	networkGuesses *ratelimit.Limiter // wrong codes, by network
+	shares         *ratelimit.Limiter // messages, by site and by whether the address has an account
+	guesses        *ratelimit.Limiter // wrong codes, by site and address
+	networkGuesses *ratelimit.Limiter // wrong codes, by site
 	refunds        *ratelimit.Limiter // lost messages, all under one name
 	budget         int
+	reserve        reserve
 	mailboxLimits
 
 	mu        sync.Mutex
-	requested int       // messages that were asked for since the budget's day began
-	spent     int       // of the budget
+	spent     int       // of the budget, since its day began
+	requested int       // the most that spent could be, whichever addresses have an account
 	renewal   time.Time // when both return to 0
 	crowdedAt time.Time // when shares last prevented a message
 }
@@ -54,11 +56,11 @@ type limits struct {
 // mailboxLimits keep the owner of one mailbox from using up the limits of a network or a front end. The zero value
 // allows everything.
 type mailboxLimits struct {
-	mailboxRequests *ratelimit.Limiter // for a message, by network and tagsOrOwner
-	mailboxGuesses  *ratelimit.Limiter // wrong codes, by network and tagsOrOwner
-	tagShares       *ratelimit.Limiter // messages to addresses with a +tag, by mailbox and by whether the address has an account
-	newAccounts     *ratelimit.Limiter // by address
-	newTagAccounts  *ratelimit.Limiter // those with a +tag, by mailbox
+	mailboxRequests  *ratelimit.Limiter // for a message, by network and aliasesOrOwner
+	mailboxGuesses   *ratelimit.Limiter // wrong codes, by site and aliasesOrOwner
+	aliasShares      *ratelimit.Limiter // messages to aliases, by mailbox and by whether the address has an account
+	newAccounts      *ratelimit.Limiter // by address
+	newAliasAccounts *ratelimit.Limiter // those of aliases, by mailbox
 }
 
 func newLimits(config Config) *limits {
@@ -73,14 +75,15 @@ func newLimits(config Config) *limits {
 		networkGuesses: ratelimit.New(5*classSize, time.Second),
 		refunds:        ratelimit.New(refundedMessages, 30*time.Second),
 		budget:         config.Budget,
+		reserve:        newReserve(config.Budget),
 	}
 	if !config.NoAccountLimits {
 		l.mailboxLimits = mailboxLimits{
-			mailboxRequests: ratelimit.New(2*classSize, 10*time.Second),
-			mailboxGuesses:  ratelimit.New(2*classSize, 10*time.Second),
-			tagShares:       ratelimit.PerDay(tagMessages),
-			newAccounts:     ratelimit.PerDay(addressAccounts),
-			newTagAccounts:  ratelimit.PerDay(mailboxAccounts),
+			mailboxRequests:  ratelimit.New(2*classSize, 10*time.Second),
+			mailboxGuesses:   ratelimit.New(2*classSize, 10*time.Second),
+			aliasShares:      ratelimit.PerDay(aliasMessages),
+			newAccounts:      ratelimit.PerDay(addressAccounts),
+			newAliasAccounts: ratelimit.PerDay(mailboxAccounts),
 		}
 	}
 	return l
@@ -88,22 +91,23 @@ func newLimits(config Config) *limits {
 
 func nameOf(owner, detail any) string { return fmt.Sprint(owner, " ", detail) }
 
-// tagsOrOwner returns one name for all +tags of a mailbox, and another for its plain address. Anybody can make up tags,
-// and could otherwise lock the owner out.
-func tagsOrOwner(address contact.Address) string {
-	return nameOf(address.Mailbox(), address.HasTag())
+// aliasesOrOwner returns one name for all aliases of a mailbox, and another for its plain address. Anybody can make up
+// aliases, and could otherwise lock the owner out.
+func aliasesOrOwner(address contact.Address) string {
+	return nameOf(address.Mailbox(), address.IsAlias())
 }
 
 // ofRequests returns the limits on asking for a message.
 func (l *limits) ofRequests(network netip.Prefix, address contact.Address) ratelimit.Allowances {
-	return ratelimit.Allowances{l.mailboxRequests.For(nameOf(network, tagsOrOwner(address))), l.requests.For(network.String())}
+	return ratelimit.Allowances{l.mailboxRequests.For(nameOf(network, aliasesOrOwner(address))), l.requests.For(network.String())}
 }
 
 // ofGuesses returns the limits on wrong codes.
 func (l *limits) ofGuesses(network netip.Prefix, address contact.Address) ratelimit.Allowances {
+	site := siteOf(network)
 	return ratelimit.Allowances{
-		l.guesses.For(nameOf(network, address.Canonical)), l.mailboxGuesses.For(nameOf(network, tagsOrOwner(address))),
-		l.networkGuesses.For(network.String()),
+		l.guesses.For(nameOf(site, address.Canonical)), l.mailboxGuesses.For(nameOf(site, aliasesOrOwner(address))),
+		l.networkGuesses.For(site),
 	}
 }
 
@@ -116,17 +120,30 @@ const (
 	anyGuests                   // all requests, whether or not a message is sent; see limits.noteRequest
 )
 
-// tagShare returns the share of address's mailbox. An address without a tag has none; see tagsOrOwner.
-func (l *limits) tagShare(address contact.Address, of audience) ratelimit.Allowance {
-	if address.HasTag() {
-		return l.tagShares.For(nameOf(address.Mailbox(), of))
+// aliasShare returns the share of address's mailbox. Its plain address has none; see aliasesOrOwner.
+func (l *limits) aliasShare(address contact.Address, of audience) ratelimit.Allowance {
+	if address.IsAlias() {
+		return l.aliasShares.For(nameOf(address.Mailbox(), of))
 	}
 	return ratelimit.Allowance{}
 }
 
-// noteRequest counts a request for a message, and reports whether the budget or a share could prevent that message. It
-// counts every request as if it spent them, so its result is the same whichever addresses have an account.
-func (l *limits) noteRequest(network netip.Prefix, address contact.Address) (mayBeSpent bool) {
+// sharesOf returns the shares of r's site and of its mailbox.
+func (l *limits) sharesOf(r *request, of audience) (site, mailbox ratelimit.Allowance) {
+	return l.shares.For(nameOf(siteOf(r.network), of)), l.aliasShare(r.Address, of)
+}
+
+// hasBudgetLocked reports whether the budget allows another message after spent. Only a first request may use the reserve.
+func (l *limits) hasBudgetLocked(spent int, isFirst bool) bool {
+	if !time.Now().Before(l.renewal) {
+		return true
+	}
+	return spent < l.budget-l.reserve.size || isFirst && spent < l.budget
+}
+
+// noteRequest counts r, sets r.isFirst, and reports whether the budget or a share could prevent its message. It counts
+// every request as if it spent them, so its result is the same whichever addresses have an account.
+func (l *limits) noteRequest(r *request) (mayBeSpent bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
@@ -135,12 +152,16 @@ func (l *limits) noteRequest(network netip.Prefix, address contact.Address) (may
 		l.spent = 0
 		l.renewal = now.Add(day)
 	}
-	l.requested++
+	r.isFirst = l.reserve.of(r.network).Take(1) == 0
+	fitsBudget := l.hasBudgetLocked(l.requested, r.isFirst)
+	if fitsBudget { // otherwise, a stranger's futile requests would cause warnings for the reserve, too
+		l.requested++
+	}
 
-	tags := l.tagShare(address, anyGuests)
-	fitsMailbox := tags.Limiter.Drain(tags.Name)
-	fitsNetwork := l.shares.Drain(nameOf(network, anyGuests))
-	return l.requested > l.budget || !fitsMailbox || !fitsNetwork
+	site, mailbox := l.sharesOf(r, anyGuests)
+	fitsSite := site.Drain()
+	fitsMailbox := mailbox.Drain()
+	return !fitsBudget || !r.isFirst && !(fitsSite && fitsMailbox)
 }
 
 // takeMessage counts a message, and reports whether it may be sent. One that isn't sent counts towards no limit.
@@ -148,18 +169,23 @@ func (l *limits) takeMessage(r *request) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	if r.audience() == newGuests && l.isSpentLocked() {
+	if r.audience() == newGuests && !l.hasBudgetLocked(l.spent, r.isFirst) {
 		return false
 	}
-	personal := ratelimit.Allowances{l.recipients.For(r.recipient()), l.tagShare(r.Address, r.audience())}
-	if personal.Take(1) > 0 {
+	// Even a first request obeys the recipient's limit, because a recipient at that limit has a message that works.
+	recipient := l.recipients.For(r.recipient())
+	site, mailbox := l.sharesOf(r, r.audience())
+	switch {
+	case !recipient.Allows(), !r.isFirst && !mailbox.Allows():
 		return false
-	}
-	if !l.shares.Take(nameOf(r.network, r.audience())) {
-		personal.Refund(1)
+	case !r.isFirst && !site.Allows():
 		l.crowdedAt = time.Now()
 		return false
 	}
+
+	recipient.Drain()
+	site.Drain()
+	mailbox.Drain()
 	if r.audience() == newGuests {
 		l.spent++
 	}
@@ -177,7 +203,8 @@ func (l *limits) refundMessage(r *request) {
 		return
 	}
 	refundShares := func(of audience) {
-		ratelimit.Allowances{l.shares.For(nameOf(r.network, of)), l.tagShare(r.Address, of)}.Refund(1)
+		site, mailbox := l.sharesOf(r, of)
+		ratelimit.Allowances{site, mailbox}.Refund(1)
 	}
 	refundShares(r.audience())
 	if r.audience() == newGuests {
@@ -186,21 +213,22 @@ func (l *limits) refundMessage(r *request) {
 	if r.isExpected != nil { // a delivery test is sent with or without an account, so undoing noteRequest reveals none
 		refundShares(anyGuests)
 		l.requested = max(l.requested-1, 0)
+		if r.isFirst {
+			l.reserve.of(r.network).Refund(1)
+		}
 	}
 }
 
-// isImpartial reports whether network may have a message sent to address, whether or not that has an account. Like
-// noteRequest, it goes by all requests, because a response depends on it.
-func (l *limits) isImpartial(network netip.Prefix, address contact.Address) bool {
+// isImpartial reports whether the message of r may be sent, whether or not its address has an account. Like noteRequest,
+// it goes by all requests, because a response depends on it.
+func (l *limits) isImpartial(r *request) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	fitsBudget := l.requested < l.budget || !time.Now().Before(l.renewal)
-	tags := l.tagShare(address, anyGuests)
-	return fitsBudget && l.shares.Allows(nameOf(network, anyGuests)) && tags.Limiter.Allows(tags.Name)
+	isFirst := l.reserve.of(r.network).Allow()
+	site, mailbox := l.sharesOf(r, anyGuests)
+	return l.hasBudgetLocked(l.requested, isFirst) && (isFirst || site.Allows() && mailbox.Allows())
 }
-
-func (l *limits) isSpentLocked() bool { return l.spent >= l.budget && time.Now().Before(l.renewal) }
 
 // createAccount calls create, unless address or its mailbox has had too many new accounts.
 func (l *limits) createAccount(address contact.Address, create func() error) error {
@@ -209,11 +237,11 @@ func (l *limits) createAccount(address contact.Address, create func() error) err
 		return errTooManyAccounts(wait, "An email address gets %d new accounts a day.", addressAccounts)
 	}
 	var ofMailbox ratelimit.Allowances
-	if address.HasTag() { // a class must not lock its teacher out
-		ofMailbox = append(ofMailbox, l.newTagAccounts.For(address.Mailbox()))
+	if address.IsAlias() { // a class must not lock its teacher out
+		ofMailbox = append(ofMailbox, l.newAliasAccounts.For(address.Mailbox()))
 	}
 	if wait := ofMailbox.Take(1); wait > 0 {
-		return errTooManyAccounts(wait, "All +tags of an email address together get %d new accounts a day.", mailboxAccounts)
+		return errTooManyAccounts(wait, "All spellings of an email address, such as its +tags, together get %d new accounts a day.", mailboxAccounts)
 	}
 
 	if err := create(); err != nil {
@@ -235,10 +263,10 @@ func (l *limits) problems() []cluster.Problem {
 
 	const advice = "If the visitors are real, raise --sign-in-budget as far as your mail provider's quota allows."
 	switch {
-	case l.isSpentLocked():
+	case !l.hasBudgetLocked(l.spent, false):
 		return []cluster.Problem{cluster.Problemf(cluster.SignInBudgetSpent, "Its daily budget of %d sign-in messages to new "+
-			"addresses is spent until %s. Guests with an account can still sign in. %s",
-			l.budget, l.renewal.UTC().Format(time.RFC3339), advice)}
+			"addresses is spent until %s, except for %d that are reserved for each network's first requests. Guests with an "+
+			"account can still sign in. %s", l.budget, l.renewal.UTC().Format(time.RFC3339), l.budget-l.spent, advice)}
 	case time.Since(l.crowdedAt) < crowdedNotice:
 		return []cluster.Problem{cluster.Problemf(cluster.SignInBudgetSpent, "One network address has spent its share of the "+
 			"budget for sign-in messages. If it is a proxy, have it set X-Forwarded-For, and list it in --trusted-proxies. %s", advice)}

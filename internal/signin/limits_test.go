@@ -2,6 +2,7 @@ package signin
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -123,5 +124,68 @@ func TestWhileMailFails(t *testing.T) {
 		s.locked(func() { s.health.Failing = true })
 		s.expect("signing in", s.ask(f, "ann@example.org", home), dems.Unavailable)
 		s.must(f.verify(token))
+	})
+}
+
+func TestOneStrangerLocksNobodyOut(t *testing.T) {
+	numbered := func(format string) func(int) string { return func(n int) string { return fmt.Sprintf(format, n) } }
+	dotted := func(n int) string { // the bits of n say which letters have a dot
+		var local strings.Builder
+		for i, letter := range "annabellele" {
+			local.WriteString(string(letter) + strings.Repeat(".", n>>i&1))
+		}
+		return local.String() + "e@gmail.com"
+	}
+	twoNetworks := func(n int) netip.Prefix { return networkNumber(n % 2) }
+	oneSite := func(n int) netip.Prefix { return netip.MustParsePrefix(fmt.Sprintf("2001:db8:1:%x::/64", n*37)) }
+	oneHousehold := func(n int) netip.Prefix { return netip.MustParsePrefix(fmt.Sprintf("2001:db8:1:%x::/64", n%256)) }
+	const unreserved = DefaultBudget * 3 / 4
+
+	for name, c := range map[string]struct {
+		budget   int
+		address  func(n int) string // the stranger's
+		network  func(n int) netip.Prefix
+		wantSent int
+		guest    string
+		guestAt  netip.Prefix
+	}{
+		"two networks":   {DefaultBudget, numbered("%d@example.org"), twoNetworks, unreserved, "ann@example.org", home},
+		"a small budget": {20, numbered("%d@example.org"), twoNetworks, 15, "ann@example.org", home},
+		"her tags":       {DefaultBudget, numbered("ann+%d@example.org"), twoNetworks, aliasMessages, "ann+shop@example.org", home},
+		"her dots":       {DefaultBudget, dotted, twoNetworks, aliasMessages, "annabellel.e.e@gmail.com", home},
+		"an IPv6 site":   {DefaultBudget, numbered("%d@example.org"), oneSite, DefaultBudget / 2, "ann@example.org", home},
+		"her IPv6 neighbour": {
+			DefaultBudget, numbered("%d@example.org"), oneHousehold, DefaultBudget / 2,
+			"ann@example.org", netip.MustParsePrefix("2001:db8:1:100::/64"),
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(s *site, _ frontEnd) {
+				f := s.startFrontEndWith(s, func(config *Config) { config.Budget = c.budget })
+				for n := 1; n <= 2*DefaultBudget; n++ {
+					_ = s.ask(f, c.address(n), c.network(n)) // some get RateLimited
+				}
+				if sent := len(s.takeMessages()); sent != c.wantSent {
+					t.Errorf("the stranger caused %d messages, want %d", sent, c.wantSent)
+				}
+
+				receipt, err := f.Request(t.Context(), Visit{Address: s.address(c.guest)}, c.guestAt, nil)
+				if sent := len(s.takeMessages()); sent != 1 || err != nil || receipt.MayNotArrive {
+					t.Errorf("the guest got %d messages and %+v, %v, want one without a warning", sent, receipt, err)
+				}
+			})
+		})
+	}
+}
+
+func TestGuessesOfAnIPv6SiteAreCountedTogether(t *testing.T) {
+	run(t, func(s *site, f frontEnd) {
+		guess := func(subnet int) error {
+			return s.check(f, s.address("ann@example.org"), "0", netip.MustParsePrefix(fmt.Sprintf("2001:db8:1:%x00::/64", subnet)))
+		}
+		for subnet := range 10 {
+			s.expect("a guess", guess(subnet), dems.InvalidSignInCode)
+		}
+		s.expect("one more", guess(10), dems.RateLimited)
 	})
 }

@@ -53,8 +53,8 @@ func TestTagsOfAMailboxShareTheirLimits(t *testing.T) {
 		for n := range 2 * DefaultBudget {
 			_ = s.ask(f, fmt.Sprint("ann+", n, "@example.org"), networkNumber(n%2)) // most get RateLimited
 		}
-		if sent := len(s.takeMessages()); sent != tagMessages {
-			t.Errorf("the tags got %d messages, want %d", sent, tagMessages)
+		if sent := len(s.takeMessages()); sent != aliasMessages {
+			t.Errorf("the tags got %d messages, want %d", sent, aliasMessages)
 		}
 		s.expectProblems(f)
 		if s.request(f, "ann@example.org", networkNumber(0)) == nil || s.request(f, "bob@example.org", networkNumber(0)) == nil {
@@ -133,14 +133,14 @@ func TestWarningCoversEveryLimitAndRevealsNoAccount(t *testing.T) {
 	const count = 2400
 	play := func(hasAccounts bool) (responses []response) {
 		run(t, func(s *site, _ frontEnd) {
-			f := s.startFrontEndWith(s, func(c *Config) { c.Budget = 1000 })
+			f := s.startFrontEndWith(s, func(c *Config) { c.Budget = 600 })
 			unlimited := s.startFrontEndWith(s, func(c *Config) { c.NoAccountLimits = true })
 			random := rand.New(rand.NewPCG(5, 6))
 			unsent := 0
 			for n := range count {
-				// The limits of the mailbox, the school and the front end are reached in this order.
+				// The limits of the mailbox, the school and the front end are all reached.
 				address := fmt.Sprint([]string{"ann+", "guest", "guest"}[random.IntN(3)], n, "@example.org")
-				network := []netip.Prefix{school, school, networkNumber(n)}[random.IntN(3)]
+				network := []netip.Prefix{school, school, networkNumber(n / 24)}[random.IntN(3)] // some pass their first requests
 				if random.IntN(2) == 0 && hasAccounts {
 					s.register(unlimited, address)
 				} else {
@@ -185,7 +185,7 @@ func TestMillionAddressesNeedNoMemoryAndLockNobodyOut(t *testing.T) {
 		for n := range 1_000_000 {
 			r := &request{Visit: Visit{Address: contact.Address{Canonical: fmt.Sprint(n, "+x@example.org")}}, network: networkNumber(n)}
 			f.limits.ofRequests(r.network, r.Address).Take(1)
-			f.limits.noteRequest(r.network, r.Address)
+			f.limits.noteRequest(r)
 			f.limits.takeMessage(r)
 			f.limits.ofGuesses(r.network, r.Address).Take(1)
 			s.must(f.limits.createAccount(r.Address, func() error { return nil }))

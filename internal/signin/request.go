@@ -15,10 +15,11 @@ const deliveryTestTimeout = 4 * time.Second
 
 var errTooManyRequests = dems.Errorf(dems.RateLimited, "Too many sign-ins were requested from your network. Try again in a minute.")
 
-// request is a request for a message that the limits have allowed.
+// request is a request for a message.
 type request struct {
 	Visit
 	network    netip.Prefix
+	isFirst    bool // see reserve
 	hasAccount bool
 	epoch      epoch
 	retries    int       // so far, without those after throttling
@@ -54,11 +55,12 @@ func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix
 		return Receipt{}, ErrOff
 	}
 
+	r := &request{Visit: visit, network: network}
 	health := s.config.Mailer.Health()
 	isOutage := !health.Since.IsZero()
 	isInDoubt := isOutage || s.config.Mailer.Refusals() != mail.Refusals{} || s.sender.isInDoubt.Load()
 	// A delivery test shows whether a message is sent, so that must not depend on the account.
-	isDeliveryTest := isInDoubt && s.limits.isImpartial(network, visit.Address)
+	isDeliveryTest := isInDoubt && s.limits.isImpartial(r)
 	mayBeOneAddress := isDeliveryTest && health.Cause.Stage == mail.StageRecipient
 	switch {
 	case s.config.Keys.current() == nil, health.Failing && !mayBeOneAddress:
@@ -71,8 +73,9 @@ func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix
 	if err != nil {
 		return Receipt{}, err
 	}
-	receipt := Receipt{MayNotArrive: s.limits.noteRequest(network, visit.Address)}
-	r := &request{Visit: visit, network: network, hasAccount: len(state.Contacts) > 0, epoch: state.epoch()}
+	r.hasAccount = len(state.Contacts) > 0
+	r.epoch = state.epoch()
+	receipt := Receipt{MayNotArrive: s.limits.noteRequest(r)}
 	if !s.limits.takeMessage(r) {
 		return receipt, nil
 	}

@@ -113,7 +113,7 @@ func TestSpentBudgetAndQuotaRevealNoAccount(t *testing.T) {
 		s.register(f, "known@example.org")
 		for n := range DefaultBudget {
 			r := &request{Visit: Visit{Address: s.address(fmt.Sprint(n, "@example.org"))}, network: networkNumber(n)}
-			f.limits.noteRequest(r.network, r.Address)
+			f.limits.noteRequest(r)
 			f.limits.takeMessage(r)
 		}
 		for range 2 {

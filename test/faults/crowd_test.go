@@ -175,7 +175,7 @@ func (s *guestSite) runScript(ctx context.Context, worker int, requests, refusal
 		}
 		if round%10 == 9 && next.token != "" { // without new accounts, erasing would only disarm the script
 			g.send("DELETE", myContact, "")
-			g.useCode("Again")
+			_ = g.signIn() // a limit may prevent it
 		}
 	}
 }

@@ -52,8 +52,9 @@ func TestErasingGivesOnlyThreeAccounts(t *testing.T) {
 	for want, flags := range map[int][]string{3: nil, 20: {"--no-account-limits"}} {
 		g := startGuestSite(t, flags...).signIn("ann@example.org")
 		seats := 0
-		for r := g.useCode("Ann"); seats < 20; r = g.useCode("Ann") {
-			if r.status != http.StatusOK {
+		for seats < 20 {
+			harness.MustSucceed(t, g.fetchCode())
+			if r := g.useCode("Ann"); r.status != http.StatusOK {
 				if wait, _ := strconv.Atoi(r.retryAfter); r.Code != "account_limit" || wait < 3600 {
 					t.Errorf("got %v with Retry-After %q, want account_limit for hours", r, r.retryAfter)
 				}
@@ -64,7 +65,7 @@ func TestErasingGivesOnlyThreeAccounts(t *testing.T) {
 			seats++
 		}
 		if seats != want {
-			t.Errorf("with the flags %v, one code got %d seats, want %d", flags, seats, want)
+			t.Errorf("with the flags %v, one address got %d seats, want %d", flags, seats, want)
 		}
 	}
 }
@@ -167,6 +168,7 @@ func TestRevocationEndsTheOldCode(t *testing.T) {
 	t.Parallel()
 	s := startGuestSite(t)
 	g := s.signIn("ann@example.org")
+	harness.MustSucceed(t, g.fetchCode()) // it is not spent
 	s.MustSend("POST", "/v1/revocations", map[string]string{"subject": g.id})
 
 	// The front end may not have heard yet. Even a token that it issues in that moment must not last.
@@ -180,6 +182,28 @@ func TestRevocationEndsTheOldCode(t *testing.T) {
 
 	harness.MustSucceed(t, g.signIn())
 	g.expect("GET", myBookings, "", 200, "")
+
+	// An erasure doesn't revive a code, even at a front end that has never seen the revoked account.
+	harness.MustSucceed(t, g.fetchCode())
+	s.MustSend("POST", "/v1/revocations", map[string]string{"subject": g.id})
+	id, _ := dems.ParseUserID(g.id)
+	_, err := s.manager.EraseContact(t.Context(), id)
+	harness.MustSucceed(t, err)
+	status, body, err := s.StartFrontEnd("fe2").Send("POST", "/v1/account-tokens", map[string]string{"email": g.address, "code": g.code, "name": "Thief"})
+	if !bytes.Contains(body, []byte("invalid_sign_in_code")) {
+		t.Errorf("the erased account's code got %d, %s, %v, want invalid_sign_in_code", status, body, err)
+	}
+	harness.MustSucceed(t, g.signIn())
+}
+
+func TestStrangerLeavesGuestsTheirFirstMessages(t *testing.T) {
+	t.Parallel()
+	s := startGuestSite(t, "--sign-in-budget", "8")
+	for n := range 12 {
+		stranger := &guest{site: s, address: fmt.Sprint("ann+", n, "@example.org"), network: fmt.Sprint("198.51.100.", n%2)}
+		stranger.ask()
+	}
+	s.signIn("ann+shop@example.org")
 }
 
 func TestAuditTrailHasTheProxysClient(t *testing.T) {
@@ -197,6 +221,7 @@ func TestNamesakesComeWithTheirBookings(t *testing.T) {
 	_, err := s.manager.PutContact(t.Context(), dems.ContactWrite{Customer: twin, Name: "a guest", Email: g.address, SignIn: new(true)})
 	harness.MustSucceed(t, err)
 
+	harness.MustSucceed(t, g.fetchCode())
 	r := g.useCode("")
 	var counts []int
 	for _, account := range r.Accounts {

@@ -1,6 +1,9 @@
 package ratelimit
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Allowance is what a Limiter allows one name.
 type Allowance struct {
@@ -10,6 +13,12 @@ type Allowance struct {
 
 // For returns the allowance of name.
 func (l *Limiter) For(name string) Allowance { return Allowance{l, name} }
+
+// Allows is Limiter.Allows for a.
+func (a Allowance) Allows() bool { return a.Limiter.Allows(a.Name) }
+
+// Drain is Limiter.Drain for a.
+func (a Allowance) Drain() (isAllowed bool) { return a.Limiter.Drain(a.Name) }
 
 // Allowances are limits that all apply to the same uses, such as that of an account and that of its mailbox.
 type Allowances []Allowance
@@ -24,6 +33,11 @@ func (all Allowances) Take(uses int) (wait time.Duration) {
 		}
 	}
 	return 0
+}
+
+// Allow reports whether all allowances have room for one use, and counts nothing.
+func (all Allowances) Allow() bool {
+	return !slices.ContainsFunc(all, func(a Allowance) bool { return !a.Allows() })
 }
 
 // Refund undoes a Take that was allowed.
