@@ -51,6 +51,8 @@ type discovery struct {
 	KeysURL   string `json:"jwks_uri"`
 	Authorize string `json:"authorization_endpoint"`
 	Token     string `json:"token_endpoint"`
+
+	SendsIssuer bool `json:"authorization_response_iss_parameter_supported"`
 }
 
 // SignIn is an identity provider at which a web page can sign people in.
@@ -61,6 +63,9 @@ type SignIn struct {
 	Token     string `json:"token"`     // the address that exchanges an authorization code for a token
 	Scope     string `json:"scope"`     // the scope parameter of the authorization request
 	Audience  string `json:"audience"`  // its audience parameter, without which some providers issue no JWT
+
+	// SendsIssuer is set if the provider's authorization responses always have the parameter iss (RFC 9207).
+	SendsIssuer bool `json:"sendsIssuer,omitzero"`
 }
 
 // readIssuers reads the issuers file at path, and the key files that it refers to. known has the issuers from the
@@ -220,6 +225,7 @@ func (i *issuer) withFetchedKeys() *issuer {
 	found, keys := i.provider.current()
 	current.keys = keys
 	current.signIn.Authorize, current.signIn.Token = found.Authorize, found.Token
+	current.signIn.SendsIssuer = found.SendsIssuer
 	return &current
 }
 

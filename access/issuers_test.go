@@ -284,7 +284,7 @@ func TestScopeAndAudienceOfSignIn(t *testing.T) {
 
 			want := SignIn{
 				Issuer: issuerURL, Client: "web", Authorize: issuerURL + "/auth", Token: issuerURL + "/token",
-				Scope: scope, Audience: "dems",
+				Scope: scope, Audience: "dems", SendsIssuer: true,
 			}
 			got := a.verifier.SignIns()
 			if len(got) != 1 || got[0] != want {

@@ -29,6 +29,7 @@ func newProvider(t *testing.T) *identityProvider {
 		_ = json.NewEncoder(w).Encode(map[string]any{
 			"issuer": issuerURL, "jwks_uri": issuerURL + "/keys",
 			"authorization_endpoint": issuerURL + "/auth", "token_endpoint": issuerURL + "/token",
+			"authorization_response_iss_parameter_supported": true,
 		})
 	})
 	p.HandleFunc("GET /keys", p.keys)

@@ -300,6 +300,12 @@ listen(() => frame?.shown?.handlers ?? {});
 addEventListener('draw', () => frame?.draw());
 addEventListener('hashchange', changed);
 addEventListener('storage', () => frame?.session.credentials.haveLeftDevice && enter(Credentials.stored()));
+addEventListener('pageshow', ({persisted}) => { // "Back" can revive a page whose user has signed out on a later one
+  const token = frame?.session.credentials.headers.Authorization;
+  if (persisted && token && token !== Credentials.stored().headers.Authorization) {
+    enter(Credentials.stored());
+  }
+});
 signOuts.addEventListener('message', ({data}) => data === frame?.session.user && enter(new Credentials()));
 document.querySelector('.skip')?.addEventListener('click', (event) => {
   event.preventDefault(); // the URL's fragment selects the view, so it must not change

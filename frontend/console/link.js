@@ -10,7 +10,7 @@ import {Load, always} from './common/load.js';
 import {html} from './common/markup.js';
 import {loaded, note, sentences} from './common/parts.js';
 import {tab} from './common/storage.js';
-import {noteUse, wasSignedOut} from './visitor/usedlinks.js';
+import {hasTokenLinkEnded, noteTokenLink, noteUse, wasSignedOut} from './visitor/usedlinks.js';
 import {staffAdvice, stayField} from './who.js';
 
 const prefix = '#token=';
@@ -22,6 +22,7 @@ export function takeToken() {
   }
 
   const token = location.hash.slice(prefix.length);
+  noteTokenLink(token);
   history.replaceState(null, '', location.pathname);
   return token;
 }
@@ -41,6 +42,9 @@ export class LinkView {
   /** @type {import('./common/types.js').Handlers} */
   handlers = {
     accept: (form) => {
+      if (hasTokenLinkEnded(this.token)) { // another tab has signed out meanwhile
+        return;
+      }
       this.credentials.stays = Boolean(form.elements.stay?.checked);
       this.decide(this.credentials, form.dataset.user);
     },
@@ -79,7 +83,9 @@ export class LinkView {
 
   render() {
     const {identity, user, userName} = this.session;
-    const offer = () => loaded(this.identity, t('load.link'), (named) => this.#offer(named));
+    const offer = () => hasTokenLinkEnded(this.token) ?
+      note({key: 'link', title: t('link.unusable'), text: t('link.signedOut'), refused: true}) :
+      loaded(this.identity, t('load.link'), (named) => this.#offer(named));
     return html`
       <h1>${t('link.heading')}</h1>
       <div class="ways">

@@ -7,14 +7,14 @@ import {Credentials, bearer, signOuts} from './common/credentials.js';
 import {asFailure} from './common/failure.js';
 import {completeUserID, patterns} from './common/ids.js';
 import {focusOn} from './common/input.js';
-import {emailLinkKey} from './visitor/intent.js';
+import {emailLinkKey, forgetIntent} from './visitor/intent.js';
 import {rich, t} from './common/language.js';
 import {loadAccount} from './loadaccount.js';
 import {changed, html} from './common/markup.js';
 import {choices, loaded, note, sentences, signOutQuestion} from './common/parts.js';
-import {beginSignIn} from './common/provider.js';
+import {beginSignIn, demandLogin} from './common/provider.js';
 import {tab} from './common/storage.js';
-import {endUsedLinks} from './visitor/usedlinks.js';
+import {endLinkOf, endUsedLinks, wasSignedOut} from './visitor/usedlinks.js';
 
 /** @type {Record<string, string>} default names for doors and shops, which have no short IDs */
 const sampleNames = {D: 'gate-1', S: 'webshop'};
@@ -108,8 +108,14 @@ export class WhoView {
 
   #signOut(reason = '') {
     dispatchEvent(new Event('signout')); // a door deletes its lists
+    const {credentials, isAccount} = this.session;
     endUsedLinks();
-    tab.set(emailLinkKey, undefined);
+    endLinkOf(credentials);
+    credentials.leaveDevice();
+    if (credentials.areFromProvider && !isAccount) {
+      demandLogin();
+    }
+    forgetIntent();
     if (this.session.user) {
       signOuts.postMessage(this.session.user);
     }
@@ -193,7 +199,9 @@ export class WhoView {
    */
   #useToken(pasted, stays) {
     const token = pasted.replace(/["']/g, '').replace(/^\s*Bearer\s|^.*#token=/i, '').replace(/\s/g, '');
-    if (/^[!-~]+$/.test(token)) {
+    if (wasSignedOut(token)) { // it may have been copied from the browser's history
+      this.enter(new Credentials(), t('link.signedOut'));
+    } else if (/^[!-~]+$/.test(token)) {
       this.enter(new Credentials(bearer(token), undefined, stays));
     } else {
       this.enter(new Credentials(), t('token.invalid'));

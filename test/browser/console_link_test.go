@@ -4,6 +4,7 @@ package browser
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/cdproto/page"
@@ -14,7 +15,7 @@ import (
 	"dems/frontend/rest"
 )
 
-// requireTokens lets only those requests of the page pass whose token is a user's ID.
+// requireTokens lets only those requests of the page pass whose token is a user's ID, with or without the suffix .new.
 func (p *consoleProxy) requireTokens() {
 	guarded := p.frontEndWithTokens()
 	p.on("/v1/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { guarded.ServeHTTP(w, r) })
@@ -22,7 +23,7 @@ func (p *consoleProxy) requireTokens() {
 
 func (p *consoleProxy) frontEndWithTokens() http.Handler {
 	return rest.NewHandler(p.cluster, rest.Config{Verify: func(token string) (access.Identity, error) {
-		if user, valid := dems.ParseUserID(token); valid {
+		if user, valid := dems.ParseUserID(strings.TrimSuffix(token, ".new")); valid {
 			return access.UserIdentity(user), nil
 		}
 		return access.Identity{}, &dems.Error{Code: dems.Unauthenticated}
@@ -90,6 +91,20 @@ func testPageLinks(_ *testing.T, p *consoleProxy) {
 	w.retryScript(`document.querySelector('[data-do=leave]').click()`)
 	w.waitUntil("!" + deviceKeepsToken)
 	w.waitUntil(otherUser + `.includes('Sign in')`)
+
+	// The browser's history has the links of both users, so signing out has ended both.
+	w.do(chromedp.Reload())
+	for _, token := range []string{"TORD:gate-1", visitor} {
+		w.goToFragment("token=" + token)
+		w.has(1, `[data-key="note link"][role=alert]`)
+		w.has(0, "[data-submit=accept]")
+		w.clickOn("[data-do=decline]")
+		w.has(1, "#token")
+	}
+	w.submitField("#token", p.url+"/#token=TORD:gate-1")
+	w.has(1, `[data-key="note problem"][role=alert]`)
+	w.goToFragment("token=TORD:gate-2")
+	w.click("Sign in as TORD:gate-2")
 }
 
 // testPageOldBrowser books in a browser that blocks storage and lacks newer functions.

@@ -60,6 +60,7 @@ func (p *identityProvider) awaitRefreshes(w *window, want int) {
 // testPageRefresh keeps a user signed in for as long as the provider allows.
 func testPageRefresh(t *testing.T, browser context.Context) {
 	provider := startIdentityProvider(t)
+	provider.respondAs() // like most providers, it neither promises nor sends iss
 	signIns := []access.SignIn{{
 		Issuer: provider.URL, Authorize: provider.URL + "/authorize", Token: provider.URL + "/token",
 		Client: "console", Scope: providerScope, Audience: "dems",

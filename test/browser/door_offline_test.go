@@ -378,7 +378,8 @@ func testDoorOutlastsSignIn(_ *testing.T, v *venue) {
 	w.awaitNoWorker()
 	w.has(0, `[href="#door"]`)
 	v.setNetwork(withTokens)
-	signIn()
+	w.goToFragment("token=TORD:gate-1.new") // signing out has ended the old link
+	w.click("Sign in as TORD:gate-1")
 	v.expectEventually(doorTonight, `"checkedIn":3`)
 }
 

@@ -87,14 +87,17 @@ func TestAccountLimitIsARejection(t *testing.T) {
 	t.Run("accounts", func(t *testing.T) {
 		s := s.in(t)
 		w := s.openPhone(s.url + "/#who")
-		code, _ := s.askForCode(w, "bob@example.org")
 		for range dailyAccounts {
+			code, _ := harness.AwaitSignIn(t, s.delivered, "bob@example.org", func() {
+				s.manage(http.MethodPost, "/v1/sign-ins", `{"email":"bob@example.org"}`)
+			})
 			var created struct{ CustomerID string }
 			response := s.manage(http.MethodPost, "/v1/account-tokens", fmt.Sprintf(`{"email":"bob@example.org","code":%q,"name":"Bob"}`, code))
 			harness.MustSucceed(t, json.Unmarshal([]byte(response), &created))
 			s.manage(http.MethodDelete, "/v1/customers/"+created.CustomerID+"/contact", "")
 		}
 
+		code, _ := s.askForCode(w, "bob@example.org")
 		w.submitField("#code", code)
 		w.submitField("#name", "Bob Roy")
 		w.has(1, "[role=alert]")

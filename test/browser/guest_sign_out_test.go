@@ -4,10 +4,13 @@ package browser
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"dems/test/internal/harness"
 )
 
 // newTab opens link in another tab of the browser that w belongs to.
@@ -49,19 +52,33 @@ func (w *window) keepsNothingOf(link string) {
 	w.waitUntil(fmt.Sprintf(`[%q, '@example', 'Bearer'].every((text) => !%s.includes(text))`, secret, kept))
 }
 
+// newLink asks for a message from outside the browser, and returns its link.
+func (s guestSite) newLink(address string) string {
+	s.t.Helper()
+	_, link := harness.AwaitSignIn(s.t, s.delivered, address, func() {
+		s.manage(http.MethodPost, "/v1/sign-ins", fmt.Sprintf(`{"email":%q}`, address))
+	})
+	return link
+}
+
 func TestSignOutEndsLinks(t *testing.T) {
 	t.Parallel()
 	s := startGuestSite(t)
 
 	t.Run("link that was opened", func(t *testing.T) {
 		s := s.in(t)
+		s.manage(http.MethodPut, "/v1/customers/TORC:ann/contact", `{"name":"Ann Lee","email":"ann@example.org","signIn":true}`)
 		asking := s.openPhone(s.url + "/#who")
 		_, link := s.askForCode(asking, "ann@example.org")
-		w := asking.newTab(link)
-		w.submitField("#name", "Ann Lee")
-		w.showsIn(accountLink, "Ann Lee")
-		undecided := w.newTab(link)
+		undecided := asking.newTab(link)
 		undecided.has(1, "[data-submit=acceptLink]")
+		dryRun := fmt.Sprintf(`{"link":%q,"dryRun":true}`, s.newLink("ann@example.org"))
+		if response := s.manage(http.MethodPost, "/v1/account-tokens", dryRun); strings.Contains(response, "afterLastSignIn") {
+			t.Errorf("merely opening the link has signed her in: %s", response)
+		}
+		w := asking.newTab(link)
+		w.click("Continue")
+		w.showsIn(accountLink, "Ann Lee")
 
 		w.signOutAsGuest()
 		for _, tab := range []*window{w, asking, undecided} {
@@ -71,13 +88,13 @@ func TestSignOutEndsLinks(t *testing.T) {
 		w.rejectsLink(link)
 		undecided.rejectsLink(link)
 
-		elsewhere := s.openPhone(link)
-		elsewhere.has(1, "[data-submit=acceptLink]")
-		elsewhere.click("Use another address")
-		_, fresh := s.askForCode(elsewhere, "ann@example.org")
-		w.reopen(fresh)
+		w.reopen(s.newLink("ann@example.org"))
 		w.click("Continue")
 		w.showsIn(accountLink, "Ann Lee")
+
+		elsewhere := s.openPhone(link) // the server has spent it
+		elsewhere.has(1, "[role=alert]")
+		elsewhere.has(1, "#email")
 	})
 
 	t.Run("link whose code was typed", func(t *testing.T) {
@@ -90,9 +107,7 @@ func TestSignOutEndsLinks(t *testing.T) {
 		w.signOutAsGuest()
 		w.rejectsLink(link)
 
-		_, fresh := s.askForCode(w, "bob@example.org")
-		w.rejectsLink(link)
-		w.reopen(fresh)
+		w.reopen(s.newLink("bob@example.org")) // although it was requested elsewhere
 		w.click("Continue")
 		w.showsIn(accountLink, "Bob Roy")
 
@@ -100,5 +115,42 @@ func TestSignOutEndsLinks(t *testing.T) {
 		code, _ = s.askForCode(w, "bob@example.org")
 		w.submitField("#code", code)
 		w.showsIn(accountLink, "Bob Roy")
+	})
+
+	t.Run("tab that is closed", func(t *testing.T) {
+		s := s.in(t)
+		w := s.openPhone(s.url + "/#who")
+		s.register(w, "cy@example.org", "Cy Roy")
+		w.waitUntil(`!/Bearer|cy@|Cy Roy|account-/.test(JSON.stringify(localStorage))`)
+		w.reopen(s.url + "/#who")
+		w.has(1, "#email")
+	})
+
+	t.Run("token that a closed tab has left on the device", func(t *testing.T) {
+		s := s.in(t)
+		w := s.openPhone(s.url + "/#who")
+		s.register(w, "dan@example.org", "Dan Roy")
+		closed := w.newTab(s.newLink("dan@example.org"))
+		closed.clickOn(stayBox)
+		closed.click("Continue")
+		closed.waitUntil(`JSON.stringify(localStorage).includes('Bearer')`)
+		closed.close()
+
+		w.signOutAsGuest()
+		w.waitUntil(`!JSON.stringify(localStorage).includes('Bearer')`)
+	})
+
+	t.Run("domain that a browser would rewrite", func(t *testing.T) {
+		s := s.in(t)
+		w := s.openPhone(s.url + "/#who")
+		for typed, recipient := range map[string]string{
+			"eve@straße.example": "eve@xn--strae-oqa.example", "eve@café.example": "eve@xn--caf-dma.example",
+		} {
+			harness.AwaitSignIn(t, s.delivered, recipient, func() {
+				w.enter("#email", typed) // only what is typed gets rewritten
+				w.showsIn("form:has(#code)", typed)
+			})
+			w.reopen(s.url + "/#who")
+		}
 	})
 }

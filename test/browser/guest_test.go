@@ -16,6 +16,8 @@ import (
 	"dems/test/testmail"
 )
 
+const stayBox = "[data-change=stay]"
+
 // guestSite is a server at which guests sign in by email.
 type guestSite struct {
 	t         *testing.T
@@ -58,13 +60,14 @@ func (s guestSite) manage(method, path, body string) string {
 	return string(answer)
 }
 
-// signInAs gives the customer TORC:name an account, and signs in to it on a new phone.
+// signInAs gives the customer TORC:name an account, and signs in to it on a new phone, which stays signed in.
 func (s guestSite) signInAs(name string) *window {
 	s.t.Helper()
 	address := name + "@example.org"
 	s.manage(http.MethodPut, "/v1/customers/TORC:"+name+"/contact", fmt.Sprintf(`{"name":%q,"email":%q,"signIn":true}`, name, address))
 	w := s.openPhone(s.url + "/#who")
 	code, _ := s.askForCode(w, address)
+	w.clickOn(stayBox)
 	w.submitField("#code", code)
 	w.showsIn(accountLink, name)
 	return w
@@ -214,6 +217,9 @@ func strangerKeepsSeatsThroughLink(s guestSite) {
 	s.askForCode(other, "ann@example.org")
 	other.do(chromedp.Reload())
 	other.has(1, "#code")
+	_, link = harness.AwaitSignIn(s.t, s.delivered, "ann@example.org", func() {
+		s.manage(http.MethodPost, "/v1/sign-ins", `{"email":"ann@example.org","eventType":"seminar","eventID":"TOR:sky"}`)
+	})
 	other.reopen(strings.Replace(link, "#", "%23", 1)) // as if a mail program had escaped the #
 	other.shows("Continue as Ann Lee")
 	other.auditGuestScreen("09-link")
@@ -226,6 +232,7 @@ func guestReturnsOnAnotherPhone(s guestSite) *window {
 	w := s.openPhone(s.url + "/")
 	w.click("Sign in to see your tickets")
 	code, _ := s.askForCode(w, "zoe@example.org")
+	w.clickOn(stayBox)
 	w.submitField("#code", code)
 	w.has(2, "[data-do=useAccount]")
 	w.auditGuestScreen("10-accounts")

@@ -35,7 +35,10 @@ type identityProvider struct {
 	accessTokens []string          // those that have not expired
 	refreshToken string            // the only one that works
 	refreshes    int
-	failsWith    int // the status of the token endpoint; 0 while it works
+	failsWith    int      // the status of the token endpoint; 0 while it works
+	issuers      []string // the iss parameters of its authorization responses
+	prompt       string   // of the latest authorization request
+	exchanges    int      // of authorization codes
 }
 
 const tokenLifetimeSeconds = 300
@@ -52,7 +55,10 @@ func startIdentityProvider(t *testing.T) *identityProvider {
 	p := &identityProvider{t: t, key: jose.JSONWebKey{Key: key, KeyID: "1", Algorithm: string(jose.RS256), Use: "sig"}, challenges: map[string]string{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
-		p.answer(w, map[string]any{"issuer": p.URL, "jwks_uri": p.URL + "/keys", "authorization_endpoint": p.URL + "/authorize", "token_endpoint": p.URL + "/token"})
+		p.answer(w, map[string]any{
+			"issuer": p.URL, "jwks_uri": p.URL + "/keys", "authorization_endpoint": p.URL + "/authorize", "token_endpoint": p.URL + "/token",
+			"authorization_response_iss_parameter_supported": true,
+		})
 	})
 	mux.HandleFunc("GET /keys", func(w http.ResponseWriter, _ *http.Request) {
 		p.answer(w, jose.JSONWebKeySet{Keys: []jose.JSONWebKey{p.key.Public()}})
@@ -61,7 +67,24 @@ func startIdentityProvider(t *testing.T) *identityProvider {
 	mux.HandleFunc("POST /token", p.token)
 	p.Server = httptest.NewTLSServer(mux)
 	t.Cleanup(p.Close)
+	p.respondAs(p.URL)
 	return p
+}
+
+func (p *identityProvider) respondAs(issuers ...string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.issuers = issuers
+}
+
+// expect checks how many codes the console has exchanged, and the prompt that it has last asked for.
+func (p *identityProvider) expect(exchanges int, prompt string) {
+	p.t.Helper()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.exchanges != exchanges || p.prompt != prompt {
+		p.t.Errorf("got %d exchanges and the prompt %q, want %d and %q", p.exchanges, p.prompt, exchanges, prompt)
+	}
 }
 
 func (p *identityProvider) answer(w http.ResponseWriter, value any) {
@@ -87,9 +110,10 @@ func (p *identityProvider) authorize(w http.ResponseWriter, r *http.Request) {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.prompt = asked.Get("prompt")
 	code := rand.Text()
 	p.challenges[code] = asked.Get("code_challenge")
-	back := url.Values{"code": {code}, "state": {asked.Get("state")}, "iss": {p.URL}}
+	back := url.Values{"code": {code}, "state": {asked.Get("state")}, "iss": p.issuers}
 	http.Redirect(w, r, asked.Get("redirect_uri")+"?"+back.Encode(), http.StatusFound)
 }
 
@@ -106,6 +130,9 @@ func (p *identityProvider) token(w http.ResponseWriter, r *http.Request) {
 
 	sum := sha256.Sum256([]byte(r.FormValue("code_verifier")))
 	challenge := p.challenges[r.FormValue("code")]
+	if r.FormValue("code") != "" {
+		p.exchanges++
+	}
 	if r.FormValue("grant_type") == "refresh_token" {
 		p.refreshes++
 		if r.FormValue("refresh_token") != p.refreshToken || r.FormValue("client_id") != "console" {
@@ -164,15 +191,28 @@ func TestConsoleSignIn(t *testing.T) {
 	w := openWindow(t, browser, c.URL, phoneWidth, provider.URL)
 	w.shows("Paste a token")
 	w.auditLayouts("signing in", "body", allWidths...)
-	w.click("Sign in with " + provider.Listener.Addr().String())
+	signIn := "Sign in with " + provider.Listener.Addr().String()
+	for _, issuers := range [][]string{{"https://other.example"}, {provider.URL + "/"}, {provider.URL, "https://other.example"}, nil} {
+		provider.respondAs(issuers...)
+		w.runScript(`window.isOld = true`)
+		w.click(signIn)
+		w.waitUntil(`!window.isOld && document.querySelector('[data-key="note problem"][role=alert]') !== null`)
+	}
+	provider.expect(0, "")
+
+	provider.respondAs(provider.URL)
+	w.click(signIn)
 	w.shows("MTLC0007")
+	provider.expect(1, "")
 	w.shows("Your bookings")
 	if address := evaluate[string](w, `location.href`); address != c.URL+"/#events" {
 		t.Errorf("the address is %s; a code or a token in it could be seen by others", address)
 	}
 	w.click("MTLC0007 customer")
 	w.click("Sign out")
-	w.shows("Paste a token")
+	w.click(signIn)
+	w.shows("Your bookings")
+	provider.expect(2, "login") // or the provider's own session would sign the next person in
 
 	w = openWindow(t, browser, c.URL, 1600)
 	paste := func(token string) {

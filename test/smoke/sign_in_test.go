@@ -45,7 +45,7 @@ func TestGuestSignsInByEmail(t *testing.T) {
 	stranger := connect(second.URL, nil)
 	_, err := stranger.CreateAccountToken(ctx, client.SignIn{Email: "bob@example.org", Code: code, Name: "Bob"})
 	expect(err, dems.InvalidSignInCode)
-	_, err = stranger.CreateAccountToken(ctx, client.SignIn{Link: link})
+	_, err = stranger.CreateAccountToken(ctx, client.SignIn{Link: link, Name: name, DryRun: true}) // which creates no account
 	expect(err, dems.NameRequired)
 	zoe, err := stranger.CreateAccountToken(ctx, client.SignIn{Email: address, Code: strings.ToLower(code), Name: name})
 	expect(err, dems.OK)
@@ -56,10 +56,21 @@ func TestGuestSignsInByEmail(t *testing.T) {
 	manager := connect(c.URL, c.Tokens()).As(managerID)
 	_, err = manager.PutContact(ctx, dems.ContactWrite{Customer: brother, Name: "Max", Email: address, SignIn: new(true)})
 	expect(err, dems.OK)
-	_, err = stranger.CreateAccountToken(ctx, client.SignIn{Link: link})
+	_, newLink := harness.AwaitSignIn(t, server.Messages, address, func() {
+		expect(connect(c.URL, nil).RequestSignIn(ctx, address), dems.OK)
+	})
+	_, err = stranger.CreateAccountToken(ctx, client.SignIn{Link: newLink})
 	expect(err, dems.SeveralAccounts)
 	if several, _ := errors.AsType[*client.Error](err); len(several.Accounts) != 2 {
 		t.Errorf("the choices are %v, want Zoë and Max", several.Accounts)
+	}
+
+	// A link is spent for the account that it has signed in, and on every front end.
+	_, err = stranger.CreateAccountToken(ctx, client.SignIn{Link: newLink, Customer: brother})
+	expect(err, dems.OK)
+	for _, spent := range []string{link, newLink} {
+		_, err = connect(c.URL, nil).CreateAccountToken(ctx, client.SignIn{Link: spent, Customer: zoe.Customer})
+		expect(err, dems.InvalidSignInCode)
 	}
 
 	// Zoë's token is only for her own account. Erasing her contact revokes it, and closes her open stream.

@@ -27,6 +27,19 @@ const retryInterval = 2000;
 /** @param {string} token */
 export const bearer = (token) => ({Authorization: `Bearer ${token}`});
 
+/**
+ * claimsOf reads the token in headers without checking it. It returns nothing unless that is a JWT.
+ * @param {Record<string, string>} headers
+ * @returns {{iss?: string, sub: string, role?: string} | undefined}
+ */
+function claimsOf(headers) {
+  try {
+    return JSON.parse(atob(headers.Authorization.split('.')[1].replaceAll('-', '+').replaceAll('_', '/')));
+  } catch {
+    return undefined;
+  }
+}
+
 /** Credentials are the headers that identify a user. They renew a provider's token. */
 export class Credentials {
   /** @type {Promise<void> | undefined} */
@@ -63,13 +76,8 @@ export class Credentials {
 
   /** seemToBeOfStaff reads a token of DEMS without checking it. It only selects the advice when that is rejected. */
   get seemToBeOfStaff() {
-    try {
-      const [, claims] = this.headers.Authorization.split('.');
-      const {sub, role} = JSON.parse(atob(claims.replaceAll('-', '+').replaceAll('_', '/')));
-      return !this.areFromProvider && Boolean(role || roleOf(sub) !== 'customer');
-    } catch {
-      return false;
-    }
+    const {sub, role} = claimsOf(this.headers) ?? {};
+    return !this.areFromProvider && Boolean(role || (typeof sub === 'string' && roleOf(sub) !== 'customer'));
   }
 
   get whereKept() {
@@ -85,12 +93,8 @@ export class Credentials {
 
   /** areFromProvider reports whether the token names an issuer. Those that staff hand out name none. */
   get areFromProvider() {
-    try {
-      const claims = this.headers.Authorization.split('.')[1].replaceAll('-', '+').replaceAll('_', '/');
-      return Boolean(JSON.parse(atob(claims)).iss);
-    } catch {
-      return this.grant !== undefined;
-    }
+    const claims = claimsOf(this.headers);
+    return claims ? Boolean(claims.iss) : this.grant !== undefined;
   }
 
   get areRenewable() {
@@ -115,6 +119,14 @@ export class Credentials {
     this.headers = {};
     this.grant = undefined;
     this.store();
+  }
+
+  /** leaveDevice removes any token of the same user from the device. A closed tab may have left it there. */
+  leaveDevice() {
+    const user = claimsOf(this.headers)?.sub;
+    if (user && claimsOf(device.get(deviceKey))?.sub === user) {
+      device.set(deviceKey, undefined);
+    }
   }
 
   /** current returns the headers for a request. It waits for the provider only if the token has expired. */

@@ -2,10 +2,13 @@
 
 import {Failure} from './failure.js';
 import {t} from './language.js';
-import {tab} from './storage.js';
+import {device, tab} from './storage.js';
 import {deadline} from './time.js';
 
 const pendingKey = 'dems-sign-in';
+
+/** signedOutKey has a value from a sign-out until the next sign-in through a provider. */
+const signedOutKey = `dems-provider-signed-out ${location.pathname}`;
 
 /** @typedef {import('./types.js').SignIn} SignIn */
 
@@ -41,6 +44,7 @@ export async function beginSignIn(provider) {
     redirect_uri: back,
     scope: provider.scope || 'openid',
     ...(provider.audience && {audience: provider.audience}),
+    ...(device.get(signedOutKey) && {prompt: 'login'}),
     state,
     nonce: crypto.randomUUID(), // some providers demand one; it comes back in the ID token, which the console ignores
     code_challenge: await challengeOf(verifier),
@@ -50,6 +54,11 @@ export async function beginSignIn(provider) {
     address.searchParams.set(name, value);
   }
   location.assign(address);
+}
+
+/** demandLogin keeps the provider's own session from signing the next person in as the user who has signed out. */
+export function demandLogin() {
+  device.set(signedOutKey, true);
 }
 
 /** @param {string} verifier */
@@ -71,17 +80,33 @@ export async function finishSignIn() {
   if (!pending.provider || answer.get('state') !== pending.state) {
     throw new Failure(t('provider.otherTab'));
   }
+  if (!isFrom(pending.provider, answer)) {
+    throw new Failure(t('provider.otherIssuer'));
+  }
   const code = answer.get('code');
   if (!code) {
     throw new Failure(answer.get('error_description') ?? t('provider.refused'));
   }
 
-  return askForGrant(pending.provider, {
+  const grant = await askForGrant(pending.provider, {
     grant_type: 'authorization_code',
     code,
     redirect_uri: pending.back,
     code_verifier: pending.verifier,
   });
+  device.set(signedOutKey, undefined);
+  return grant;
+}
+
+/**
+ * isFrom reports whether answer may be the response of provider (RFC 9207). A dishonest provider could otherwise pass
+ * the user on to an honest one, and would then be sent that provider's code.
+ * @param {SignIn} provider
+ * @param {URLSearchParams} answer
+ */
+function isFrom(provider, answer) {
+  const issuers = answer.getAll('iss');
+  return issuers.length > 0 ? issuers.every((issuer) => issuer === provider.issuer) : !provider.sendsIssuer;
 }
 
 /**

@@ -110,6 +110,7 @@
  * @property {string} token the address that gives tokens
  * @property {string} [scope]
  * @property {string} [audience]
+ * @property {boolean} [sendsIssuer] whether its responses always say who has sent them
  */
 
 /**

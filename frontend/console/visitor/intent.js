@@ -26,6 +26,13 @@ export const emailLinkKey = 'dems-email-link';
  * @property {import('../common/types.js').Captioned} [listed] the event with its details
  */
 
+/** forgetIntent removes what the next user of the tab would otherwise continue. */
+export function forgetIntent() {
+  for (const key of [intentKey, wishKey, unfinishedKey, emailLinkKey]) {
+    tab.set(key, undefined);
+  }
+}
+
 /**
  * signInFirst keeps a visitor's choice, and asks for an address.
  * @param {import('./events.js').EventsView} view

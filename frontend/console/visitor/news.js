@@ -4,6 +4,7 @@ import {appointment, labelOf, moment, subjectOf} from '../common/captions.js';
 import {isLinked, linkedEvent} from './eventlink.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {readChanges} from '../common/feed.js';
+import {shortHash} from '../common/ids.js';
 import {rich, t} from '../common/language.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -139,15 +140,24 @@ export class News {
     }
   }
 
-  /** storageKey includes the page's path, because one host may serve several clusters. */
+  /**
+   * storageKey includes the page's path, because one host may serve several clusters. It outlasts a sign-out, so it
+   * doesn't show the user's ID.
+   */
   #storageKey() {
+    return `dems-news ${location.pathname} ${shortHash(this.session.user)}`;
+  }
+
+  /** plainKey is where releases up to 0.12.0 have stored the cursor. */
+  #plainKey() {
     return `dems-news ${location.pathname} ${this.session.user}`;
   }
 
   /** @returns {Cursor | undefined} */
   #stored() {
     try {
-      const [cluster, position] = localStorage.getItem(this.#storageKey())?.split(' ') ?? [];
+      const stored = localStorage.getItem(this.#storageKey()) ?? localStorage.getItem(this.#plainKey());
+      const [cluster, position] = stored?.split(' ') ?? [];
       return /^\d{1,15}(\.\d{1,9})?(-[0-9a-f]{8}([0-9a-f]{12})?)?$/.test(position) ? {cluster, position} : undefined;
     } catch {
       return undefined; // the browser forbids storage
@@ -159,6 +169,7 @@ export class News {
     try {
       if (!this.session.api.ended.aborted) {
         localStorage.setItem(this.#storageKey(), `${cluster} ${position}`);
+        localStorage.removeItem(this.#plainKey());
       }
     } catch {
       // Without storage, the next visit shows the newest notices again.

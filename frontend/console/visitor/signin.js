@@ -22,7 +22,7 @@ const sharedIntentKey = `${intentKey} ${location.pathname}`;
 
 /**
  * @typedef {object} Granted The response with a token.
- * @property {string} token
+ * @property {string} token missing after a dry run
  * @property {string} customerID
  * @property {string} email
  * @property {string} [name]
@@ -55,7 +55,7 @@ export class SignIn {
   #accounts = [];
   /** @type {Granted | undefined} */
   #granted = undefined;
-  #stays = true;
+  #stays = false;
   #isResent = false;
 
   /** @type {import('../common/types.js').Handlers} */
@@ -72,7 +72,7 @@ export class SignIn {
       return this.#exchange({name: form.elements.name.value, city: event && cityOf(event.eventID)});
     },
     useAccount: (button) => this.#exchange({customerID: button.value}),
-    acceptLink: () => this.#isSignedOut ? this.#refuse() : this.#granted && this.#finish(this.#granted),
+    acceptLink: () => this.#exchange({customerID: this.#granted?.customerID}),
     stay: (input) => {
       this.#stays = input.checked;
     },
@@ -119,6 +119,7 @@ export class SignIn {
     this.#proof = {};
     this.#accounts = [];
     this.#granted = undefined;
+    this.#stays = false;
     this.#step = 'address';
     changed();
   }
@@ -133,7 +134,7 @@ export class SignIn {
   }
 
   /**
-   * openLink finds out whom a link signs in. Without a name, that request changes nothing.
+   * openLink finds out whom a link signs in. That is a dry run, or a mail scanner would spend the link.
    * @param {string} link
    */
   openLink(link) {
@@ -171,7 +172,8 @@ export class SignIn {
       return;
     }
 
-    const granted = await this.sender.send('POST', '/v1/account-tokens', {...this.#proof, ...choice});
+    const dryRun = this.#step === 'link' || undefined;
+    const granted = await this.sender.send('POST', '/v1/account-tokens', {...this.#proof, ...choice, dryRun});
     if (this.#step === 'address') {
       return; // another tab has signed out meanwhile
     }
@@ -180,11 +182,13 @@ export class SignIn {
     const provenAddress = granted?.email ?? problem.email;
     if (provenAddress && !this.#proof.link) {
       noteUse(provenAddress);
+    } else if ((granted ?? problem).afterLastSignIn) { // the message is newer than the one whose code was typed here
+      allowAgain(provenAddress);
     }
 
     if (provenAddress && wasSignedOut(provenAddress)) {
       this.#refuse();
-    } else if (granted && this.#step === 'link') {
+    } else if (granted && dryRun) {
       this.#granted = granted;
       this.#email = granted.email;
       this.#step = 'confirm';
@@ -268,7 +272,8 @@ export class SignIn {
   }
 
   /**
-   * addressForm leaves the checks to the server, because browsers reject some valid addresses.
+   * addressForm leaves the checks to the server, because browsers reject some valid addresses. With type="email", they
+   * would also rewrite the domain, and turn ß into ss, which is somebody else's domain.
    * @param {boolean} takesFocus
    */
   #addressForm(takesFocus) {
@@ -278,8 +283,8 @@ export class SignIn {
         <p class="soft">${t('signIn.noPassword')} ${privacyLink(this.session)}</p>
         <div>
           <label class="lab" for="email">${t('signIn.address')}</label>
-          <input id="email" name="email" type="email" value="${this.#email}" autocomplete="email" required
-            ${takesFocus && html`autofocus`}>
+          <input id="email" name="email" inputmode="email" value="${this.#email}" autocomplete="email" required
+            autocapitalize="off" autocorrect="off" spellcheck="false" ${takesFocus && html`autofocus`}>
         </div>
         ${this.#submit(t('signIn.send'))}
       </form>`;
