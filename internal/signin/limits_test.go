@@ -169,7 +169,7 @@ func TestOneStrangerLocksNobodyOut(t *testing.T) {
 					t.Errorf("the stranger caused %d messages, want %d", sent, c.wantSent)
 				}
 
-				receipt, err := f.Request(t.Context(), Visit{Address: s.address(c.guest)}, c.guestAt, nil)
+				receipt, err := f.Request(s.t.Context(), Visit{Address: s.address(c.guest)}, c.guestAt, nil)
 				if sent := len(s.takeMessages()); sent != 1 || err != nil || receipt.MayNotArrive {
 					t.Errorf("the guest got %d messages and %+v, %v, want one without a warning", sent, receipt, err)
 				}

@@ -78,7 +78,7 @@ func TestNewMessageAlwaysWorks(t *testing.T) {
 			if err != nil || proof.IsAfterLastSignIn() != (round > 0) {
 				t.Fatalf("message %d gives %+v, %v, want an unspent proof", round, proof, err)
 			}
-			_, _, err = other.Issue(t.Context(), ann, proof)
+			_, _, err = other.Issue(s.t.Context(), ann, proof)
 			s.must(err)
 		}
 	})
@@ -93,7 +93,7 @@ func TestProofThatWasSpentSinceItsCheckGetsNoToken(t *testing.T) {
 		s.must(s.signIn(f, "code", sent, ann))
 		s.must(s.signIn(f, "code", s.request(f, "ann@example.org", home), ann))
 
-		_, _, err = f.Issue(t.Context(), ann, slow)
+		_, _, err = f.Issue(s.t.Context(), ann, slow)
 		s.expect("the slow attempt", err, dems.InvalidSignInCode)
 	})
 }

@@ -101,7 +101,7 @@ func testPageLinks(_ *testing.T, p *consoleProxy) {
 		w.clickOn("[data-do=decline]")
 		w.has(1, "#token")
 	}
-	w.submitField("#token", p.url+"/#token=TORD:gate-1")
+	w.submitField("#token", p.url+"/#token="+visitor)
 	w.has(1, `[data-key="note problem"][role=alert]`)
 	w.goToFragment("token=TORD:gate-2")
 	w.click("Sign in as TORD:gate-2")
