@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"time"
 
 	"dems"
@@ -19,7 +18,7 @@ func (s *state) moveCloses(command *dems.Command, former *event, next *attribute
 	}
 
 	values := next.values()
-	shift := startShift(command.Event.ID, former.values(), values)
+	shift := dems.StartShift(command.Event.ID, former.values(), values)
 	if shift == 0 {
 		return nil, dems.OK
 	}
@@ -32,25 +31,6 @@ func (s *state) moveCloses(command *dems.Command, former *event, next *attribute
 
 	next.details = newDetails(values)
 	return command.Patch.WithCloses(values.Closes), dems.OK
-}
-
-// startShift returns how far the start of the event id moves on the clocks of its city, if its details change from before
-// to after. Adding or clearing the start time moves nothing, because an event without one doesn't begin at midnight.
-func startShift(id dems.EventID, before, after dems.Details) time.Duration {
-	from, to := cmp.Or(id.Date, before.Date), cmp.Or(id.Date, after.Date)
-	if !to.Valid() { // attributes.check rejects that
-		return 0
-	}
-
-	shift := midnightOf(to).Sub(midnightOf(from))
-	if before.StartTime != 0 && after.StartTime != 0 {
-		shift += time.Duration(int(after.StartTime)-int(before.StartTime)) * time.Minute
-	}
-	return shift
-}
-
-func midnightOf(day dems.Date) time.Time {
-	return time.Date(2000+int(day.Year), time.Month(day.Month), int(day.Day), 0, 0, 0, 0, time.UTC)
 }
 
 // shifted returns the moment at which the clocks of city show shift more than at moment. So sales that close at the start

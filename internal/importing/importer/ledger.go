@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/program/zone"
 	"dems/internal/seating"
 )
@@ -187,6 +188,10 @@ func (l *ledger) noteSchedule(customer dems.UserID, answer *Answer) {
 // enterEvent enters a step that adds or changes an event, or returns its rejection with the places at fault.
 func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 	command, after := &step.Command, step.After()
+	if !p.moveCloses(step, &after) {
+		return dems.ClosesCannotMove, ""
+	}
+
 	s := p.ledger.stocks[command.Event]
 	if s == nil { // the event is new, or the row leaves its categories and places alone
 		s = &stock{capacity: int(step.Present.Capacity), taken: int(step.Present.Booked + step.Present.Held)}
@@ -221,6 +226,23 @@ func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 		p.ledger.stocks[command.Event] = new(next)
 	}
 	return dems.OK, ""
+}
+
+// canMove reports whether the cluster moves the closing time closes along with the start of its event.
+func (p *Plan) canMove(closes time.Time) bool {
+	return closes.After(p.options.Today) && feature.Has(p.options.Catalogue.Level, feature.MovingCloses)
+}
+
+// moveCloses moves the closing time in after, the details after step, as the cluster would. It reports false if the
+// cluster would reject that. It ignores daylight saving time, so its result can be an hour off.
+func (p *Plan) moveCloses(step *Step, after *dems.Details) bool {
+	if step.Command.Patch.Changes(dems.ParamCloses) || !p.canMove(after.Closes) {
+		return true
+	}
+
+	shift := dems.StartShift(step.Command.Event.ID, step.Present.Body().Details, *after)
+	after.Closes = after.Closes.Add(shift)
+	return shift == 0 || after.Closes.After(p.options.Today) && after.Closes.After(after.Opens)
 }
 
 // seatChecks are the codes with which seats are rejected, by precedence. If the items of an order fail with several,

@@ -456,7 +456,7 @@ func (p *Plan) checkNewEvents() {
 			p.usedTypes[t.key.TypeName] = true
 		}
 		p.countPast(t.location, t.key, t.end, p.events.get(t.key))
-		if t.leavesClosingTime(p.events.get(t.key)) {
+		if p.leavesClosingTime(t, p.events.get(t.key)) {
 			stillClosing.add("%s in %s", t.key, t.location)
 		}
 	}
@@ -468,10 +468,11 @@ func (p *Plan) checkNewEvents() {
 
 // leavesClosingTime reports whether t moves the event present to another day without changing its closing time. present
 // is nil if the event is new.
-func (t *target) leavesClosingTime(present *packedEvent) bool {
+func (p *Plan) leavesClosingTime(t *target, present *packedEvent) bool {
 	if present == nil || !t.key.ID.IsOwn() || !t.date.Valid() {
 		return false
 	}
 	before := present.view().Details
-	return t.date != before.Date && !before.Closes.IsZero() && (t.closes == 0 || t.closes == before.Closes.UnixMilli())
+	stays := t.closes == before.Closes.UnixMilli() || t.closes == 0 && !p.canMove(before.Closes)
+	return t.date != before.Date && !before.Closes.IsZero() && stays
 }
