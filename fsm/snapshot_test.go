@@ -255,12 +255,12 @@ func fixChecksums(data []byte) bool {
 }
 
 // TestRestoreRefusesOtherVersions changes the format version of a level-1 snapshot, which is 2. Versions 0 and 1 are
-// unsupported. Versions 3 to 11 belong to levels 2 to 10, which need more records, and 12 is unknown.
+// unsupported. Versions 3 to 12 belong to levels 2 to 11, which need more records, and 13 is unknown.
 func TestRestoreRefusesOtherVersions(t *testing.T) {
 	for version, want := range map[byte]string{
 		0: "version 0, and", 1: "version 1, and", 3: "records are missing", 4: "records are missing", 5: "records are missing",
 		6: "records are missing", 7: "records are missing", 8: "records are missing", 9: "records are missing",
-		10: "records are missing", 11: "records are missing", 12: "a newer version",
+		10: "records are missing", 11: "records are missing", 12: "records are missing", 13: "a newer version",
 	} {
 		data := snapshotBytes(t, New(dems.DefaultCities()).Snapshot())
 		data[len(snapshotMagic)] = version

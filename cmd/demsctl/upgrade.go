@@ -45,7 +45,7 @@ servers that still run an older version, and exits with status 0.
 
 The upgrade cannot be undone, so run the command without --yes first. It then changes nothing, and
 exits with status 2. It shows the level that the cluster would reach, and the version that it needs.`,
-		Example: "  demsctl cluster upgrade --yes\n  demsctl cluster upgrade --yes --to 10",
+		Example: "  demsctl cluster upgrade --yes\n  demsctl cluster upgrade --yes --to 11",
 	}
 	yes := command.Flags().Bool("yes", false, "confirm that you understand that the upgrade cannot be undone")
 	to := command.Flags().Uint8("to", 0,

@@ -54,7 +54,7 @@ func TestUpgradeToALevelThatThisVersionDoesNotKnow(t *testing.T) {
 
 func TestUpgradePreviewOfALevelThatTheClusterHas(t *testing.T) {
 	b := newBoxOffice(t)
-	for _, line := range []string{"cluster upgrade", "cluster upgrade --to 10", "cluster upgrade --to 3"} {
+	for _, line := range []string{"cluster upgrade --to 10", "cluster upgrade --to 3"} {
 		_, got := b.run(cli.ExitUsage, line, "")
 		if !strings.Contains(got, "already at level 10") || strings.Contains(got, "cannot be undone") {
 			t.Errorf("%s: got %q, want only the current level", line, got)

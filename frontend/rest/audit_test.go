@@ -21,7 +21,7 @@ func TestAuditTrail(t *testing.T) {
 		want        string // "": no line
 	}{
 		{"replaceNode", "operator-token", `who=operator/alice role=operator token=t1 address=192.0.2.1:1234 method=POST path=/v1/cluster/nodes/n2/replace status=202 code=ok`},
-		{"upgradeCluster", "operator-token", `path=/v1/cluster/upgrade status=200 code=ok sequence=812 clusterLevel=10`},
+		{"upgradeCluster", "operator-token", `path=/v1/cluster/upgrade status=200 code=ok sequence=812 clusterLevel=11`},
 		{"putNode", "operator-token", `nodes/n2 status=202 code=ok sequence=812 nodeAddress=n2.example:7000`},
 		{"removeNode", "operator-token", `method=DELETE path=/v1/cluster/nodes/n2 status=202 code=ok sequence=812`},
 		{"injectFault", "operator-token", ` node=n2 fault=slow `},

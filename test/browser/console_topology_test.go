@@ -61,7 +61,7 @@ func testPageOffersUpgrade(_ *testing.T, p *consoleProxy) {
 // testPageChangesNodes grows the cluster to five nodes and shrinks it to one.
 func testPageChangesNodes(_ *testing.T, p *consoleProxy) {
 	w := p.open(noUser, phoneWidth)
-	w.shows(fmt.Sprintf("The level is raised to %d.", cluster.MaxLevel))
+	w.shows(fmt.Sprintf("The level is raised to %d.", cluster.Floor))
 
 	w.addNode("N3") // the fake cluster has n1 to n3, and the page lowercases IDs
 	w.shows("The ID n3 is taken by the node at 127.0.0.1:7003.")

@@ -4,6 +4,7 @@ package release
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -140,10 +141,32 @@ func (c *rollingUpgrade) upgrade() {
 	c.ExpectLevel(harness.LastRelease.Level)
 }
 
+// expectRaiseBlockedBy checks that the operator cannot raise the level while server runs the release.
+func (c *rollingUpgrade) expectRaiseBlockedBy(server string) {
+	c.T.Helper()
+	harness.ExpectRefusal(c.T, c.newer.Try("cluster", "upgrade", "--yes"), exitFailed, "upgrade_blocked", server)
+	c.ExpectLevel(harness.LastRelease.Level)
+}
+
+// raise raises the level by hand, under load.
+func (c *rollingUpgrade) raise() {
+	c.step(func() {
+		// A node may still have the connection of a front end that was stopped a moment ago.
+		harness.Eventually(c.T, harness.ReadyDeadline, "a raise by hand", func() error {
+			if got := c.Try("cluster", "upgrade", "--yes"); got.Status != 0 {
+				return fmt.Errorf("%+v", got)
+			}
+			return nil
+		})
+	})
+	c.ExpectLevel(harness.HighestLevel)
+	c.newer.ExpectLevel(harness.HighestLevel)
+}
+
 // TestRollingUpgrade runs a cluster of the last release, replaces its nodes by this version one after the other, downgrades
-// them, and upgrades again, under load through a front end of either version. The data directories stay. No request
-// fails, no alarm is raised, and no correct node is accused. Mail that the release could not send at the start is
-// delivered at the end.
+// them, upgrades again, and raises the level, under load through a front end of either version. The data directories
+// stay. No request fails, no alarm is raised, and no correct node is accused. Mail that the release could not send at
+// the start is delivered at the end.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	old, oldDemsctl := lastReleased(t, "demsd"), lastReleased(t, "demsctl")
@@ -178,14 +201,17 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 
 	for _, name := range c.Nodes {
+		c.expectRaiseBlockedBy("node " + name)
 		c.step(func() {
 			viaNew.WaitFor(200)
 			switchTo(c.ProcessCluster, harness.Demsd(), name)
 		})
 	}
+	c.expectRaiseBlockedBy("front end fe1")
 	c.downgrade()
 	expectSnapshots(c.ProcessCluster)
 	c.upgrade()
+	c.raise()
 
 	c.guests.expectKnown(&c.Cluster)
 	c.guests.expectDelivered(&c.Cluster, oldDemsctl)

@@ -30,7 +30,7 @@ func TestWrongUsage(t *testing.T) {
 		{[]string{"dev", "--nodes", "0"}, "--nodes"},
 		{[]string{"dev", "--cities", "Toronto"}, "TOR=Toronto"}, // the error shows the right form
 		{[]string{"dev", "--listen", "0.0.0.0:0", "--data-dir", t.TempDir()}, "can be reached from other machines"},
-		{[]string{"dev", "--level", "99"}, "from 1 to 10"},
+		{[]string{"dev", "--level", "99"}, "from 1 to 11"},
 		{append(node, "--level", "0"), "--level 0"},
 		{[]string{"dev", "--election-timeout", "1000"}, "--election-timeout"}, // it needs a unit
 		{append(node, "--election-timeout", "499ms"), "500ms to 1m"},
