@@ -268,6 +268,8 @@ type NodeStatus struct {
 	// Rechecking is set while a node is leaving the cluster, until this node has reread and verified all of its own
 	// history segments. Until then, Gaps may be incomplete.
 	Rechecking bool
+
+	Countdown Countdown // zero if either end of the connection lacks feature.Countdown
 }
 
 // FrontEndLevel is the name of a front end, and the highest feature level that it supports.
@@ -288,6 +290,8 @@ type Status struct {
 	Level  Level      `json:"level,omitzero"` // 0 while no majority has reported it
 	ID     ID         `json:"id,omitzero"`
 	Nodes  []NodeView `json:"nodes"`
+
+	Raise *PlannedRaise `json:"raise,omitzero"` // nil unless the front end supports a higher level than Level
 
 	FrontEnds []FrontEndView `json:"frontEnds,omitempty"` // only those that have problems
 	Problems  Problems       `json:"problems,omitzero"`   // of the cluster as a whole

@@ -32,6 +32,7 @@ import (
 	"dems/node/offline"
 	"dems/node/repair"
 	"dems/node/storage"
+	"dems/quorum"
 )
 
 // assemble creates the components of a node whose data directory is open, and passes each what it needs from the
@@ -168,9 +169,13 @@ func (n *Node) assembleOrdering() *ordering.Orderer {
 		OlderPeers: n.config.olderPeers(), Backup: n.folder.Marker.Backup, Logger: n.config.Logger, Now: n.clock.Now,
 		Peers: n.peers, State: n.state,
 	}
+	n.countdown = membership.NewCountdown(membership.CountdownConfig{
+		Level: n.config.Level, Delay: cmp.Or(n.config.RaiseDelay, quorum.RaiseDelay), Logger: n.config.Logger,
+		Folder: n.folder, Phase: n.phase, Raft: n.raft, Clock: n.clock, State: n.state, Manager: n.manager,
+	})
 	n.founders = &membership.Founders{
 		Flags: n.config.flags(), Backup: n.folder.Marker.Backup, Logger: n.config.Logger, Phase: n.phase, Raft: n.raft,
-		State: n.state, Floor: n.floor,
+		State: n.state, Floor: n.floor, Countdown: n.countdown,
 	}
 	n.timekeeper = &ordering.Timekeeper{
 		Raft: n.raft, Clock: n.clock, State: n.state, Before: n.config.Proposing, AwaitFounders: n.founders.Await,
@@ -218,7 +223,7 @@ func (n *Node) assembleHealth() *health.Reporter {
 	reporter := &health.Reporter{
 		Flags: config.flags(), Version: config.Version, Now: config.Now, Folder: n.folder, Phase: n.phase,
 		Raft: n.raft, Shortage: shortage, Endpoint: config.Endpoint, Peers: n.peers, State: n.state,
-		Archive: n.archive,
+		Archive: n.archive, Countdown: n.countdown,
 	}
 	// n.split detects a second cluster that sells the same seats, such as the original of a restored cluster.
 	n.split = &membership.Split{
@@ -254,7 +259,7 @@ func (n *Node) assembleMembership(orderer *ordering.Orderer) {
 		Flags: config.flags(), Dir: config.DataDir, Cities: config.Cities, Level: config.Level,
 		Version: config.Version, Logger: config.Logger, Folder: n.folder, Phase: n.phase, Raft: n.raft,
 		Peers: n.peers, Endpoint: config.Endpoint, State: n.state, Manager: n.manager, Node: n.calls,
-		LeaderIndex: orderer.LeaderIndex, Record: n.record,
+		LeaderIndex: orderer.LeaderIndex, Record: n.record, Countdown: n.countdown,
 	}
 	n.monitor = &membership.Monitor{
 		Flags: config.flags(), Dir: config.DataDir, Logger: config.Logger, Folder: n.folder,

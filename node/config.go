@@ -30,8 +30,9 @@ type Config struct {
 	// nodes. For an existing cluster, it lists the nodes to contact first.
 	Peers  map[cluster.NodeID]string
 	Cities dems.Cities // for bootstrapping a cluster; must be the same on all initial nodes
-	// Level is the highest feature level at which this node allows a new cluster to start. Default: cluster.MaxLevel.
-	// A lower level than cluster.Floor counts as cluster.Floor.
+	// Level is the highest feature level at which this node allows a new cluster to start, and to which it lets the
+	// cluster raise itself. Default: cluster.MaxLevel. With a lower level than cluster.Floor, a new cluster starts at
+	// cluster.Floor, and no raise is held back.
 	Level cluster.Level
 	// MembersFile is the path of a file in which the node records the members of its cluster. It must be outside
 	// DataDir: if the data is lost, the file stops the node from bootstrapping an empty cluster. Default: none.
@@ -78,6 +79,9 @@ type Config struct {
 	// memory. Default 5 s. For a large state the interval is longer, so that audits use at most half a percent of one
 	// processor.
 	AuditInterval time.Duration
+	// RaiseDelay is how long the node waits before it lets the cluster raise itself above the floor. Default, also for
+	// 0: quorum.RaiseDelay.
+	RaiseDelay time.Duration
 	Hooks
 }
 
@@ -159,7 +163,7 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("the version has at most %d bytes", cluster.MaxNameBytes)
 	case c.CityLogBytes != 0 && c.CityLogBytes < MinCityLogBytes:
 		return fmt.Errorf("a city log needs at least %d bytes", MinCityLogBytes)
-	case c.AuditInterval <= 0:
+	case c.AuditInterval <= 0 || c.RaiseDelay < 0:
 		return errors.New("every timeout and interval must be positive")
 	case min(c.MaxProposals, c.MaxQueries) <= 0:
 		return errors.New("every limit must be positive")

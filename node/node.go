@@ -66,6 +66,7 @@ type Node struct {
 	joiner     *membership.Joiner   // bootstraps or joins the cluster
 	founders   *membership.Founders // tracks whether all initial nodes of a new cluster have registered
 	floor      *membership.Floor    // guards the raise of an older cluster
+	countdown  *membership.Countdown
 	monitor    *membership.Monitor  // looks for the cluster while the node has no leader
 	split      *membership.Split    // detects a second cluster that sells the same seats
 	followers  *handover.Followers  // transfers leadership

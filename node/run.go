@@ -203,7 +203,8 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.monitor.KeepInTouch(n.phase.Work) })
 	background.Go(func() { n.monitor.WatchCallers(n.phase.Work) })
 	background.Go(func() { n.split.Watch(n.phase.Work) })
-	// Finish sets the feature level of a new, restored or older cluster, and WatchPeers guards the latter.
+	// Finish sets the feature level of a new or restored cluster, and raises that of an older one. WatchPeers guards the
+	// raise to the floor.
 	background.Go(func() { n.failOn(n.founders.Finish(n.phase.Work, n.changer.Order)) })
 	background.Go(func() { n.failOn(n.floor.WatchPeers(n.phase.Work)) })
 	// Relieve may transfer leadership if this node's disk is much slower than another voter's.

@@ -16,6 +16,7 @@ fi
 
 # The format number in node.json is the feature level of the data. This version runs beside older ones only from $floor on.
 floor=10
+highest=11
 level=$(sed -n 's/^ *"format": \([0-9]*\).*/\1/p' /var/lib/dems/node.json 2>/dev/null || true)
 is_below_floor() { [ "${level:-$floor}" -lt $floor ]; }
 if is_below_floor; then
@@ -38,8 +39,6 @@ if [ -d /run/systemd/system ]; then
 DEMS is still running the previous version. To start the new one:
   systemctl try-restart dems-node dems-frontend dems-relay dems-mirror dems-backup-log
 With several servers, restart one at a time, and wait until demsctl cluster status shows every node healthy.
-When all of them run it, turn on its new features. This cannot be undone:
-  demsctl cluster upgrade --yes
 END
 	fi
 	if systemctl --quiet is-enabled dems-backup.timer && ! systemctl --quiet is-enabled dems-backup-log; then
@@ -49,4 +48,13 @@ This server backs up only once an hour. To also save every change in between:
 To copy those changes to another machine, see /usr/share/doc/dems/docs/operating/backup-and-recovery.md.
 END
 	fi
+fi
+
+if [ "${level:-$highest}" -lt $highest ]; then
+	cat <<END
+Seven days after all servers run the new version, the cluster raises itself to feature level $highest. This cannot be undone.
+To raise it as soon as they all run it:
+  demsctl cluster upgrade --yes
+To stay able to downgrade, see /usr/share/doc/dems/docs/operating/upgrade.md.
+END
 fi

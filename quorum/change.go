@@ -3,8 +3,6 @@ package quorum
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 	"unicode"
 
 	"golang.org/x/text/unicode/rangetable"
@@ -61,71 +59,8 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 	return cluster.Changed{Created: isNew}
 }
 
-// RaiseBlocked returns the rejection of a request to raise the cluster to the level to. Each of reasons describes a
-// server that prevents it.
-func RaiseBlocked(to cluster.Level, reasons ...string) cluster.Changed {
-	return cluster.Refusef(dems.UpgradeBlocked,
-		"The feature level cannot be raised to %d: %s. Every node and front end must run a version that supports it.",
-		to, strings.Join(reasons, "; "))
-}
-
-// LevelNeverFalls returns the rejection of a request for the level to, which is lower than the cluster's level,
-// present.
-func LevelNeverFalls(present, to cluster.Level) cluster.Changed {
-	return cluster.Refusef(dems.UpgradeBlocked, "The cluster is at level %d and cannot be downgraded to level %d.",
-		present, to)
-}
-
 func unsafe(format string, arguments ...any) cluster.Changed {
 	return cluster.Refusef(dems.UnsafeChange, format, arguments...)
-}
-
-// checkRaise requires every node, and every front end that is connected to one, to report now that it supports the
-// level to. The versions that servers have registered in the replicated state are not used, because a server may have
-// been downgraded since it registered.
-//
-// A raise can skip levels. To clients, it makes no difference whether the cluster went through the levels in between.
-func (v *View) checkRaise(to cluster.Level) cluster.Changed {
-	if to < v.Topology.Level {
-		return LevelNeverFalls(v.Topology.Level, to)
-	}
-	if to == v.Topology.Level {
-		return cluster.Changed{}
-	}
-
-	var reasons, frontEnds []string
-	for _, id := range v.Nodes() {
-		status := v.statusOf(id)
-		_, isAmongStatuses := v.Statuses[id]
-		answers := isAmongStatuses || id == v.Self
-
-		isMember := v.member(id).ID != ""
-		switch {
-		case answers && status.MaxLevel < to:
-			reasons = append(reasons, fmt.Sprintf("node %s runs version %.64q", id, status.Version))
-		// A node that is out of the configuration, such as a quarantined one, does not have to respond.
-		case isMember && !answers:
-			reasons = append(reasons, fmt.Sprintf("node %s does not respond", id))
-		// It may have lost its data, so the cluster is not whole.
-		case isMember && status.Fresh:
-			reasons = append(reasons, fmt.Sprintf("node %s has an empty data directory", id))
-		}
-
-		for _, frontEnd := range status.Older {
-			if frontEnd.Level < to {
-				frontEnds = append(frontEnds, frontEnd.Name)
-			}
-		}
-	}
-
-	slices.Sort(frontEnds)
-	for _, name := range slices.Compact(frontEnds) {
-		reasons = append(reasons, fmt.Sprintf("front end %s runs an older version", name))
-	}
-	if len(reasons) > 0 {
-		return RaiseBlocked(to, reasons...)
-	}
-	return cluster.Changed{}
 }
 
 // checkPutNode checks a request that the node id should have address. That adds the node if it is unknown. Otherwise it

@@ -19,7 +19,8 @@
 //   - The leader replaces a convicted node ([Plan]). It expels the node from the configuration. The node then empties
 //     its data directory, and rejoins with the same ID and the next incarnation number. A node that is convicted too
 //     often is quarantined: it stays out until an operator replaces it.
-//   - The feature level determines which features and stored formats a cluster uses. An operator raises it.
+//   - The feature level determines which features and stored formats a cluster uses. An operator raises it, or the
+//     leader does once every node has counted seven days ([DayCount], [View.PlanRaise]).
 //   - The topology is the replicated description of the cluster: its ID, its level, its cities, and a site for each
 //     node, with the node's address and phase (joining, joined, leaving or removed). A cluster at level 1 has none.
 //   - The history is the record of past changes. Nodes keep it in files called segments, outside Raft's snapshots, so a

@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // This file defines the encodings of requests and replies. Each ...Fields function both encodes and decodes one of
@@ -264,6 +265,19 @@ func statusFields(c *cluster.Codec, status *cluster.NodeStatus) {
 	cluster.List(c, &status.Gaps, cluster.MaxRegistrations, 1, nameFields)
 	cluster.List(c, &status.Older, cluster.MaxRegistrations, 1, frontEndLevelFields)
 	c.Flag(&status.Rechecking)
+	if feature.Has(c.Protocol, feature.Countdown) {
+		countdownFields(c, &status.Countdown)
+	}
+}
+
+func countdownFields(c *cluster.Codec, countdown *cluster.Countdown) {
+	cluster.Byte(c, &countdown.Allows)
+	isCounting := !countdown.Ends.IsZero()
+	c.Flag(&isCounting)
+	if isCounting {
+		c.Time(&countdown.Ends)
+		c.Flag(&countdown.IsOver)
+	}
 }
 
 func frontEndLevelFields(c *cluster.Codec, frontEnd *cluster.FrontEndLevel) {

@@ -67,6 +67,14 @@ var status10 = cluster.NodeStatus{
 	Gaps:     []string{"MTL.log"}, Older: []cluster.FrontEndLevel{{Name: "fe2", Level: cluster.Level1}}, Rechecking: true,
 }
 
+func TestProtocol10HasNoCountdown(t *testing.T) {
+	counting := status10
+	counting.Countdown = cluster.Countdown{Allows: cluster.Level11, Ends: time.UnixMilli(9).UTC(), IsOver: true}
+	if got, want := encode10(t, counting, statusFields), encode10(t, status10, statusFields); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 // A node of version 0.12.0 lists the front ends that know only level 1 a second time.
 func TestStatusWithASecondListOfFrontEnds(t *testing.T) {
 	data, err := hex.DecodeString("02000000000000000000000000000000000000000000000000000000000000000000000000000000000000000005000a" +

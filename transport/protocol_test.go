@@ -50,8 +50,11 @@ func callKnowing(t *testing.T, level cluster.Level, from, to *Endpoint, request 
 func TestConnectionUsesTheHighestCommonProtocol(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
 		n1, fe1 := lab.startIn("n1", ourCluster), lab.start("fe1", Config{})
-		want := append([]byte{replyFrame}, write(t, extendedStatus(), statusFields)...)
 		for level := cluster.Floor; level <= cluster.MaxLevel+1; level++ {
+			want := append([]byte{replyFrame}, write(t, extendedStatus(), func(c *cluster.Codec, status *cluster.NodeStatus) {
+				c.Protocol = level
+				statusFields(c, status)
+			})...)
 			connection := dialKnowing(t, level, fe1, n1)
 			got, err := firstReply(connection, rawRequest("status", nothing{}, nothingFields))
 			if used := protocolOf(connection); used != min(level, cluster.MaxLevel) || err != nil || !bytes.Equal(got, want) {

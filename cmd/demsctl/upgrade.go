@@ -39,6 +39,9 @@ func clusterUpgradeCommand(p *cli.Program) *cobra.Command {
 		Long: `Raise the cluster's feature level, which determines the features that are available. The command
 selects the highest level unless you pass --to.
 
+A cluster also raises itself, seven days after its last server got the new version, unless a node's
+--level holds it back. This command raises it immediately, whatever --level says.
+
 Every node and front end must be running, and must support the new level. If one does not, the error
 message identifies it. If the cluster is already at that level, the command says so, lists any
 servers that still run an older version, and exits with status 0.
@@ -183,7 +186,7 @@ func describeOldServers(own string, servers []cluster.Registration) string {
 		cli.Printable(newest), &old)
 }
 
-// writeLevel prints the level, and whether it can be raised.
+// writeLevel prints the level, and when it will be raised or why not.
 func writeLevel(page io.Writer, view *client.ClusterView) {
 	if view.Level == 0 { // no majority has reported it
 		return
@@ -195,6 +198,12 @@ func writeLevel(page io.Writer, view *client.ClusterView) {
 	}
 	fmt.Fprintln(page)
 
+	if view.Raise != nil {
+		writePlannedRaise(page, view.Raise)
+		return
+	}
+
+	// A front end plans no raise to a level that only the nodes support.
 	var highest cluster.Level
 	var behind []string
 	for _, node := range view.Nodes {
@@ -210,5 +219,18 @@ func writeLevel(page io.Writer, view *client.ClusterView) {
 		fmt.Fprintf(page, "An upgrade to level %d is due: demsctl cluster upgrade --yes\n", highest)
 	default:
 		fmt.Fprintf(page, "Level %d needs the new version on %s.\n", highest, strings.Join(behind, ", "))
+	}
+}
+
+func writePlannedRaise(page io.Writer, raise *cluster.PlannedRaise) {
+	if len(raise.Obstacles) == 0 {
+		fmt.Fprintf(page, "The cluster raises itself to level %d at %s. After that, it cannot be downgraded.\n"+
+			"To raise it now: demsctl cluster upgrade --yes\n", raise.Level, cli.Instant(raise.At))
+		return
+	}
+
+	fmt.Fprintf(page, "The automatic raise to level %d is postponed:\n", raise.Level)
+	for _, obstacle := range raise.Obstacles {
+		fmt.Fprintf(page, "  %s: %s\n", cli.Printable(string(obstacle.Code)), cli.Printable(obstacle.Detail))
 	}
 }

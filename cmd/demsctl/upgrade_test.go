@@ -52,6 +52,18 @@ func TestUpgradeToALevelThatThisVersionDoesNotKnow(t *testing.T) {
 	}
 }
 
+func TestStatusShowsThePlannedRaise(t *testing.T) {
+	for raise, want := range map[string]string{
+		`{"level":11,"at":"2031-05-08T12:00:00Z"}`:                                                              "level 11 at 2031-05-08T12:00:00Z",
+		`{"level":11,"obstacles":[{"code":"held_back","server":"n2","detail":"node n2 runs with --level 10"}]}`: "held_back: node n2",
+	} {
+		getenv := serveNewer(t, map[string]string{
+			"/v1/cluster": `{"level":10,"raise":` + raise + `,"nodes":[{"id":"n1","state":"healthy","maxLevel":11}]}`,
+		})
+		wantText(t, wantRun(t, getenv, "", cli.ExitDone, "cluster", "status"), want)
+	}
+}
+
 func TestUpgradePreviewOfALevelThatTheClusterHas(t *testing.T) {
 	b := newBoxOffice(t)
 	for _, line := range []string{"cluster upgrade --to 10", "cluster upgrade --to 3"} {

@@ -10,8 +10,8 @@ import (
 
 func addLevelFlag(command *cobra.Command, level *int) {
 	command.Flags().IntVar(level, "level", int(cluster.MaxLevel),
-		fmt.Sprintf("highest feature level for a new cluster (ignored for an existing one); a level below %d counts as %[1]d",
-			cluster.Floor))
+		fmt.Sprintf("highest feature level at which a new cluster starts, and to which a cluster raises itself; "+
+			"a level below %d starts a new cluster at %[1]d, and is otherwise ignored", cluster.Floor))
 }
 
 // checkLevel accepts a level below cluster.Floor, which may be left over from an older version. The node ignores it.
@@ -28,7 +28,8 @@ func upgradeAdvice(level cluster.Level, url string) string {
 		return ""
 	}
 	return fmt.Sprintf("An upgrade is due: the cluster is at level %d, and this version supports level %d.\n"+
-		"To raise the feature level permanently, run this in another terminal:\n  demsctl cluster upgrade --yes "+
+		"Unless --level holds it back, it raises itself after running for seven days.\n"+
+		"To raise the feature level now, and permanently, run this in another terminal:\n  demsctl cluster upgrade --yes "+
 		"--endpoint %s\n",
 		level, cluster.MaxLevel, url)
 }

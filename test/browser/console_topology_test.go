@@ -24,27 +24,30 @@ func (w *window) addNode(id string) {
 // no such level, so the proxy responds in its place.
 func testPageOffersUpgrade(_ *testing.T, p *consoleProxy) {
 	const next = int(cluster.MaxLevel) + 1
-	showLevels := func(level int, maxLevels ...int) {
+	showLevels := func(level int, raise string, maxLevels ...int) {
 		var nodes []string
 		for i, maxLevel := range maxLevels {
 			nodes = append(nodes, fmt.Sprintf(`{"id":"n%d","suffrage":"voter","applied":40,"digest":"%s","maxLevel":%d,%s}`,
 				i+1, cluster.DigestOf([]byte("data")), maxLevel, healthyFields))
 		}
-		status := fmt.Sprintf(`{"leader":"n1","level":%d,"nodes":[%s]}`, level, strings.Join(nodes, ","))
+		status := fmt.Sprintf(`{"leader":"n1","level":%d,%s"nodes":[%s]}`, level, raise, strings.Join(nodes, ","))
 		p.on("GET /v1/cluster", answerWith(http.StatusOK, "application/json", status))
 	}
 	p.on(fmt.Sprintf(`POST /v1/cluster/upgrade\?to=%d$`, next), func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
-		showLevels(next, next, next, next)
+		showLevels(next, "", next, next, next)
 		answerWith(http.StatusOK, "application/json", "{}")(w, r, nil)
 	})
 
-	showLevels(next-1, next, next, next-1)
+	const obstacle = `"obstacles":[{"code":"older_version","server":"n3","detail":"node n3 runs <an old version>"}]`
+	showLevels(next-1, fmt.Sprintf(`"raise":{"level":%d,%s},`, next, obstacle), next, next, next-1)
 	w := p.open(noUser, phoneWidth)
 	w.shows(fmt.Sprintf("Feature level %d", next-1))
-	w.lacks("An upgrade is available.")
+	w.shows("node n3 runs <an old version>")
+	w.has(0, "[data-do=upgrade]")
 
-	showLevels(next-1, next, next, next)
+	showLevels(next-1, fmt.Sprintf(`"raise":{"level":%d,"at":"2031-05-08T12:00:00Z"},`, next), next, next, next)
 	w.shows("An upgrade is available.")
+	w.has(1, `[role=status] time[datetime="2031-05-08T12:00:00Z"]`)
 	w.auditView("upgrade")
 	w.click(fmt.Sprintf("Upgrade to level %d", next))
 	w.shows(fmt.Sprintf("This cannot be undone. Servers that do not support level %d", next))

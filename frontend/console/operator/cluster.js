@@ -99,7 +99,7 @@ export class ClusterView {
   async #loadStatus(signal, previous) {
     /** @type {Partial<Status> & {leader: string, frontEnds?: Troubled[]} & Troubled} */
     const status = await this.session.api.get('/v1/cluster', {}, signal);
-    const {nodes, leader, level, notes, frontEnds = [], problems: own} = status;
+    const {nodes, leader, level, raise, notes, frontEnds = [], problems: own} = status;
     if (!nodes?.length) {
       throw new Failure('This front end has not reached any node yet.', 503, 'unavailable');
     }
@@ -107,7 +107,7 @@ export class ClusterView {
     this.controls.follow(nodes, leader);
     document.documentElement.style.setProperty('--nodes', String(nodes.length));
     const others = own ? [...frontEnds, {id: 'Cluster', problems: own}] : frontEnds;
-    return {nodes, leader, level, notes, others, abreast: abreast(nodes, previous?.abreast)};
+    return {nodes, leader, level, raise, notes, others, abreast: abreast(nodes, previous?.abreast)};
   }
 
   /**

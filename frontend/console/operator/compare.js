@@ -15,9 +15,17 @@ const verdicts = {ok: '= matches', odd: '≠ differs', guilty: 'Convicted', out:
 /** @typedef {Pick<NodeStatus, 'id' | 'address' | 'problems'>} Troubled */
 
 /**
+ * @typedef {object} PlannedRaise When the cluster raises its feature level automatically, or why it doesn't.
+ * @property {number} level
+ * @property {string} [at] only if there are no obstacles
+ * @property {{code: string, server: string, detail: string}[]} [obstacles]
+ */
+
+/**
  * @typedef {object} Status
  * @property {string} leader
  * @property {number} [level]
+ * @property {PlannedRaise} [raise]
  * @property {NodeStatus[]} nodes
  * @property {string[]} [notes] advice that raises no alarm
  * @property {Troubled[]} others the front ends that have problems, and the cluster if it has some as a whole

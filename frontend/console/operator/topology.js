@@ -179,16 +179,18 @@ export class Topology {
   }
 
   /**
-   * reminder says that an upgrade is due, if every node knows a higher level.
+   * reminder offers an upgrade if every node knows a higher level, and says when the cluster will raise itself.
    * @param {Status} status
    */
-  reminder({level, nodes}) {
+  reminder({level, raise, nodes}) {
     const known = Math.min(...nodes.map(({maxLevel}) => maxLevel ?? 0));
-    return level !== undefined && known > level && note({
+    const isAvailable = level !== undefined && known > level && !raise?.obstacles?.some(blocksOperator);
+    return (isAvailable || raise) && note({
       key: 'upgrade',
-      title: 'An upgrade is available.',
-      text: `The cluster is at feature level ${level}, but every node supports level ${known}.`,
-      buttons: this.session.changesCluster && html`
+      title: isAvailable ? 'An upgrade is available.' : 'An upgrade is waiting.',
+      text: `The cluster is at feature level ${level}${isAvailable ? `, but every node supports level ${known}` : ''}.`,
+      details: raise && plannedRaise(raise),
+      buttons: isAvailable && this.session.changesCluster && html`
         <button data-do="upgrade" value="${known}" ${blockedIf(this.action.busy)}>Upgrade to level ${known}</button>`,
     });
   }
@@ -294,4 +296,28 @@ function typed(form, name) {
 /** @param {string} id */
 function nodePath(id) {
   return `/v1/cluster/nodes/${encodeURIComponent(id)}`;
+}
+
+/**
+ * blocksOperator reports whether an obstacle also prevents a raise by hand.
+ * @param {{code: string}} obstacle
+ */
+function blocksOperator({code}) {
+  return code !== 'held_back' && code !== 'not_counting';
+}
+
+/**
+ * plannedRaise shows when the cluster raises itself, in the viewer's time zone, or what postpones that.
+ * @param {import('./compare.js').PlannedRaise} raise
+ */
+function plannedRaise({level, at, obstacles = []}) {
+  if (at) {
+    const when = new Date(at).toLocaleString('en-GB', {dateStyle: 'long', timeStyle: 'short'});
+    return html`
+      <p>It raises itself to level ${level} on <time datetime="${at}">${when}</time>.
+        After that, it cannot be downgraded.</p>`;
+  }
+  return html`
+    <p>The automatic raise to level ${level} is postponed:</p>
+    <ul aria-label="Obstacles">${obstacles.map(({detail}) => html`<li>${detail}</li>`)}</ul>`;
 }

@@ -146,6 +146,7 @@ func (c *Checker) survey(ctx context.Context) (status cluster.Status, ready int)
 	}
 	if view.HasVoters() {
 		status.Level = view.Level()
+		status.Raise = plannedRaise(&view.Configuration, peers)
 		shared = append(shared, clusterProblems(status.Nodes).All()...)
 		ready = view.Configuration.Ready(peers)
 	}

@@ -26,6 +26,8 @@ type Reporter struct {
 	Shortage *resources.Shortage
 	Endpoint *transport.Endpoint
 
+	Countdown interface{ Report() cluster.Countdown }
+
 	Peers interface{ Topology() cluster.Topology }
 	State interface {
 		Begin() uint64
@@ -51,6 +53,7 @@ func (r *Reporter) Status(context.Context) (cluster.NodeStatus, error) {
 		Version: r.Version, Fresh: r.KnowsNothing(), Ready: r.Phase.Ready.Load(), Leader: member.Leader(),
 		Term: member.Term(), Backup: r.Folder.Marker.Backup, Short: r.Shortage.Last(), Time: r.Now(),
 		MaxLevel: cluster.MaxLevel, Topology: r.Peers.Topology(), Older: r.Endpoint.OlderFrontEnds(),
+		Countdown: r.Countdown.Report(),
 	}
 	if status.Fresh {
 		status.Founders = r.Flags.Founders()

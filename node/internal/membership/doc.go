@@ -3,8 +3,9 @@
 //   - Joiner bootstraps ("founds") a new cluster or joins a running one, registers the node, and waits until it has
 //     caught up.
 //   - Founders delays the entries of front ends until all initial nodes ("founders") of a new cluster have registered,
-//     and the cluster has at least the level cluster.Floor. Floor logs the raise of an older cluster to that level.
-//   - OlderPeers stops a node that would make that raise beside older versions.
+//     and the cluster has at least the level cluster.Floor. It proposes every automatic raise, and Floor logs it.
+//   - OlderPeers stops a node that would make the raise to the floor beside older versions.
+//   - Countdown counts the seven days before a raise above the floor.
 //   - Monitor finds the cluster again if its nodes changed while this node was down. It stops a node that was removed,
 //     or that has the data directory of another cluster.
 //   - Record keeps a list of the members outside the data directory, so that a node that has lost that directory does

@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"dems/cluster"
@@ -11,8 +10,8 @@ import (
 	"dems/internal/wait"
 )
 
-// Floor accompanies the raise of an older cluster to cluster.Floor, which Founders.Finish proposes. Its methods are safe
-// for concurrent use.
+// Floor accompanies the raises of an older cluster, to cluster.Floor and beyond, which Founders.Finish proposes. Its
+// exported methods are safe for concurrent use.
 type Floor struct {
 	OlderPeers OlderPeers
 	Backup     cluster.BackupID // the backup that the cluster was restored from; zero if none
@@ -21,7 +20,7 @@ type Floor struct {
 	Peers      interface{ Topology() cluster.Topology }
 	State      interface{ View(look func(*fsm.Machine)) }
 
-	closingsLogged sync.Once
+	logged cluster.Level // the last level that prepare has passed to logRaise
 }
 
 // hasOldData reports whether the cluster is below the floor although it has served clients, or was restored. A new
@@ -54,19 +53,25 @@ func (f *Floor) WatchPeers(ctx context.Context) error {
 	return nil
 }
 
-// prepare checks that the leader may propose raise. For a cluster with old data, it also tells the operator: in the
-// log, and through an incident, which a raise causes if it has an author.
+// prepare checks that the leader may propose raise. Unless raise only bootstraps the cluster, it also tells the
+// operator: in the log, and through an incident, which a raise causes if it has an author.
 func (f *Floor) prepare(ctx context.Context, raise *cluster.Change) error {
-	if !f.hasOldData() {
+	topology := f.Peers.Topology()
+	switch {
+	case f.hasOldData():
+		if err := f.OlderPeers.check(ctx, &topology); err != nil {
+			return err
+		}
+	case !topology.HasID() || topology.Level >= raise.Level:
 		return nil
-	}
-	if err := f.OlderPeers.check(ctx, new(f.Peers.Topology())); err != nil {
-		return err
 	}
 
 	raise.By = string(f.OlderPeers.Flags.Self)
 	// This precedes the proposal, so that the list is not lost if the leader crashes right after the raise.
-	f.closingsLogged.Do(func() { f.logRaise(raise.Level) })
+	if f.logged != raise.Level {
+		f.logged = raise.Level
+		f.logRaise(raise.Level)
+	}
 	return nil
 }
 
@@ -77,7 +82,11 @@ func (f *Floor) logRaise(to cluster.Level) {
 	var closings []fsm.EarlierClosing
 	f.State.View(func(machine *fsm.Machine) { from, closings = machine.Level(), machine.EarlierClosings(to, now) })
 
-	f.Logger.Info("raising the feature level to the lowest that this version serves", "from", from, "to", to)
+	message := "raising the feature level to the lowest that this version serves"
+	if to > cluster.Floor {
+		message = "raising the feature level, because every server has supported the new one for seven days"
+	}
+	f.Logger.Info(message, "from", from, "to", to)
 	for _, c := range closings {
 		f.Logger.Warn("the raise closes the sales of an event earlier; if its new end is wrong, correct its --end-date "+
 			"with demsctl event add",

@@ -23,13 +23,14 @@ const foundersTimeout = time.Second
 // steps for that: all initial nodes ("founders") register, and then the leader sets the feature level and the cluster's
 // ID. An existing cluster below cluster.Floor needs only the second. Its methods are safe for concurrent use.
 type Founders struct {
-	Flags  directory.Flags
-	Backup cluster.BackupID // the backup that the cluster was restored from; zero if none
-	Logger *slog.Logger
-	Phase  *lifecycle.Phase
-	Raft   *lifecycle.Raft
-	Floor  *Floor
-	State  interface {
+	Flags     directory.Flags
+	Backup    cluster.BackupID // the backup that the cluster was restored from; zero if none
+	Logger    *slog.Logger
+	Phase     *lifecycle.Phase
+	Raft      *lifecycle.Raft
+	Floor     *Floor
+	Countdown *Countdown
+	State     interface {
 		View(look func(*fsm.Machine))
 		Wait(ctx context.Context, index uint64) error
 	}
@@ -88,24 +89,31 @@ func (f *Founders) missing() (index uint64, awaited []cluster.NodeID, level clus
 	return index, awaited, level
 }
 
-// Finish sets the cluster's feature level and ID. Once all initial nodes have registered, the node that is the leader
-// calls order with that change. Every node runs Finish, because any of them may become the leader. It returns nil when
-// the change is applied or not needed, or when ctx ends. Its only error is ErrOlderPeer.
+// Finish proposes the raises that need no operator: the node that is the leader calls order with each. Every node runs
+// Finish, because any of them may become the leader. It returns nil when the cluster has cluster.MaxLevel, or when ctx
+// ends. Its only error is ErrOlderPeer.
 //
-// A new cluster needs the change because every log starts at level 1. It gets the highest level that all initial nodes
-// allow with --level. No cluster gets less than cluster.Floor, and one that has an ID keeps it.
+// The first raise sets the cluster's feature level and ID, once all initial nodes have registered. A new cluster needs it
+// because every log starts at level 1. It gets the highest level that all initial nodes allow with --level. No cluster
+// gets less than cluster.Floor, and one that has an ID keeps it. A cluster that is then below cluster.MaxLevel serves
+// clients, and is raised again when the Countdown is over.
 func (f *Founders) Finish(ctx context.Context, order func(context.Context, cluster.Change) error) error {
 	var failure condition.Condition
+	var raise cluster.Change // the last one that was needed
 	for ctx.Err() == nil {
 		index, awaited, level := f.missing()
 		if len(awaited) == 0 && level == 0 {
-			failure.Clear(f.Logger, "the cluster's feature level is set")
-			return nil
+			if f.Floor.Peers.Topology().Level >= raise.Level {
+				failure.Clear(f.Logger, "the cluster's feature level is set")
+			}
+			if level = f.Countdown.awaitRaise(ctx); level == 0 {
+				return nil
+			}
 		}
 
 		// A leader is ready only once it has replayed its log, so level is not that of an earlier state.
 		isDue := len(awaited) == 0 && f.Raft.Member().IsLeader() && f.Phase.Ready.Load()
-		raise := cluster.Change{Kind: cluster.Raise, Level: level}
+		raise = cluster.Change{Kind: cluster.Raise, Level: level}
 		if isDue {
 			if err := f.Floor.prepare(ctx, &raise); err != nil {
 				return err

@@ -38,12 +38,13 @@ type Joiner struct {
 	Version string
 	Logger  *slog.Logger
 
-	Folder   *storage.Folder
-	Record   *Record
-	Phase    *lifecycle.Phase
-	Raft     *lifecycle.Raft
-	Peers    *directory.Directory
-	Endpoint interface {
+	Folder    *storage.Folder
+	Record    *Record
+	Countdown *Countdown
+	Phase     *lifecycle.Phase
+	Raft      *lifecycle.Raft
+	Peers     *directory.Directory
+	Endpoint  interface {
 		CallingNodes() map[cluster.NodeID]string
 	}
 	State interface {

@@ -58,6 +58,9 @@ func (j *Joiner) proposeRegistration(ctx context.Context, registration cluster.R
 	if leader == nil {
 		return cluster.ErrNoLeader
 	}
+	if err := j.Countdown.beforeRegistering(ctx, registration); err != nil {
+		return err
+	}
 	asking, cancel := context.WithTimeout(ctx, j.Raft.Member().Patience(directory.AskTimeout))
 	defer cancel()
 	reply, err := leader.Propose(asking, cluster.AppendEntry(nil, &cluster.Entry{
