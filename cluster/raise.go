@@ -1,6 +1,10 @@
 package cluster
 
-import "time"
+import (
+	"time"
+
+	"dems"
+)
 
 // Countdown is a node's report on its wait for the automatic raise to its MaxLevel. The zero value prevents that raise.
 type Countdown struct {
@@ -14,6 +18,23 @@ type PlannedRaise struct {
 	Level     Level      `json:"level"`       // the level after the raise
 	At        time.Time  `json:"at,omitzero"` // the earliest time; zero if there are obstacles
 	Obstacles []Obstacle `json:"obstacles,omitempty"`
+	Closings  *Closings  `json:"closings,omitzero"` // nil if the nodes haven't responded in time
+}
+
+// MaxClosings is the most events that Closings lists.
+const MaxClosings = 100
+
+// Closings lists the events that are still on sale, and whose sales a raise will close because they are over.
+type Closings struct {
+	Events []ClosingEvent `json:"events"`        // in chronological order
+	More   bool           `json:"more,omitzero"` // there may be others
+}
+
+// ClosingEvent is one of Closings.Events.
+type ClosingEvent struct {
+	Event dems.EventKey `json:"event"`
+	Title string        `json:"title,omitzero"`
+	Date  dems.Date     `json:"date"`
 }
 
 // Obstacle is a reason for which a server prevents a raise of the feature level.

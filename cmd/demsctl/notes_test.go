@@ -91,9 +91,9 @@ func TestConversionIsNoted(t *testing.T) {
 	}
 }
 
-func TestPostponingWarnsOfTheClosingTime(t *testing.T) {
+func TestPostponingWarnsOfTheClosingTimeBeforeTheRaise(t *testing.T) {
 	t.Parallel()
-	b := newRealBoxOffice(t)
+	b := newBoxOfficeAtTheFloor(t)
 	const add = "event add seminar/TOR:talk "
 	b.run(cli.ExitDone, add+"--capacity 3 --date 2098-03-04", "")
 

@@ -102,7 +102,24 @@ func (u *upgrade) preview(ctx context.Context) string {
 		return fmt.Sprintf("the cluster is already at level %d", status.Level)
 	}
 
-	return confirm + upgradeCaveats(target)
+	return confirm + describeClosings(status.Raise) + upgradeCaveats(target)
+}
+
+// describeClosings returns lines that list the events whose sales raise will close, or "". raise may be nil.
+func describeClosings(raise *cluster.PlannedRaise) string {
+	if raise == nil || raise.Closings == nil || len(raise.Closings.Events) == 0 && !raise.Closings.More {
+		return ""
+	}
+
+	var text strings.Builder
+	text.WriteString("The raise closes the sales of events with custom IDs that are over. To keep one on sale, correct its date:\n")
+	for _, closing := range raise.Closings.Events {
+		fmt.Fprintf(&text, "  %s (%s)\n", closing.Event, cli.JoinParts(cli.Printable(closing.Title), closing.Date.String()))
+	}
+	if raise.Closings.More {
+		text.WriteString("  There may be more.\n")
+	}
+	return text.String()
 }
 
 // readStatus connects to the cluster, and waits at most previewPatience for its status.
@@ -200,6 +217,7 @@ func writeLevel(page io.Writer, view *client.ClusterView) {
 
 	if view.Raise != nil {
 		writePlannedRaise(page, view.Raise)
+		fmt.Fprint(page, describeClosings(view.Raise))
 		return
 	}
 

@@ -8,19 +8,23 @@ import (
 	"dems"
 	"dems/access"
 	"dems/cluster"
+	"dems/frontend"
 	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/lookups"
 )
 
 // overview serves the read-only routes about the cluster: the registry, status, incidents, city logs and revocations.
 type overview struct {
 	cluster   reporter
 	catalogue *knownCatalogue
+	lookups   lookups.Lookups
 }
 
 type reporter interface {
 	standingSource
 	Registry(ctx context.Context) (cluster.Registry, error)
 	Status(ctx context.Context) cluster.Status
+	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
 	Incidents(ctx context.Context, from uint64) ([]cluster.Incident, error)
 	CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error)
 	Revocations(ctx context.Context) ([]cluster.Revocation, error)
@@ -56,7 +60,9 @@ func (o *overview) registry(ctx context.Context, x *exchange) error {
 
 // status serves the cluster status, as this front end sees it.
 func (o *overview) status(ctx context.Context, x *exchange) error {
-	return x.encode(o.cluster.Status(ctx))
+	status := o.cluster.Status(ctx)
+	o.addClosings(ctx, &status)
+	return x.encode(status)
 }
 
 // incidents serves the cluster's incidents, starting at the log index in the query parameter from.

@@ -19,6 +19,7 @@ const verdicts = {ok: '= matches', odd: '≠ differs', guilty: 'Convicted', out:
  * @property {number} level
  * @property {string} [at] only if there are no obstacles
  * @property {{code: string, server: string, detail: string}[]} [obstacles]
+ * @property {{events: {event: string, title?: string, date: string}[], more?: boolean}} [closings]
  */
 
 /**

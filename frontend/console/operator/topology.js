@@ -189,7 +189,7 @@ export class Topology {
       key: 'upgrade',
       title: isAvailable ? 'An upgrade is available.' : 'An upgrade is waiting.',
       text: `The cluster is at feature level ${level}${isAvailable ? `, but every node supports level ${known}` : ''}.`,
-      details: raise && plannedRaise(raise),
+      details: raise && html`${plannedRaise(raise)}${closingsOf(raise)}`,
       buttons: isAvailable && this.session.changesCluster && html`
         <button data-do="upgrade" value="${known}" ${blockedIf(this.action.busy)}>Upgrade to level ${known}</button>`,
     });
@@ -320,4 +320,18 @@ function plannedRaise({level, at, obstacles = []}) {
   return html`
     <p>The automatic raise to level ${level} is postponed:</p>
     <ul aria-label="Obstacles">${obstacles.map(({detail}) => html`<li>${detail}</li>`)}</ul>`;
+}
+
+/**
+ * closingsOf lists the past events whose sales the raise will close.
+ * @param {import('./compare.js').PlannedRaise} raise
+ */
+function closingsOf({closings}) {
+  const {events = [], more = false} = closings ?? {};
+  return (events.length > 0 || more) && html`
+    <p>The raise closes the sales of events with custom IDs that are over. To keep one on sale, correct its date.</p>
+    <ul aria-label="Events whose sales close">
+      ${events.map(({event, title, date}) => html`<li>${event} <bdi>${title}</bdi> (${date})</li>`)}
+      ${more && html`<li>There may be more.</li>`}
+    </ul>`;
 }

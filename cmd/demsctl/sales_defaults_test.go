@@ -1,0 +1,102 @@
+package main
+
+import (
+	"encoding/json/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"dems/cluster"
+	"dems/cmd/internal/cli"
+	"dems/node"
+	"dems/test/testcluster"
+)
+
+// newBoxOfficeAtTheFloor returns a cluster of one real node that has not been raised yet.
+func newBoxOfficeAtTheFloor(t *testing.T) *boxOffice {
+	config := testcluster.Config{Nodes: 1, Change: func(c *node.Config) { c.Level = cluster.Floor }}
+	return boxOfficeAt(t, testcluster.Start(t, config).FrontEnd().URL)
+}
+
+func TestRemovalOfPaidTicketsNeedsAPolicyAfterTheRaise(t *testing.T) {
+	t.Parallel()
+	b := newBoxOfficeAtTheFloor(t)
+	for _, event := range []string{"seminar/TOR:old", "seminar/TOR:new"} {
+		b.run(cli.ExitDone, "event add "+event+" --capacity 3 --date 2098-03-04 --paid", "")
+		b.run(cli.ExitDone, "book --customer TORC:ann "+event, "")
+	}
+	b.says(cli.ExitDone, "event remove seminar/TOR:old --dry-run", "", "TORC:ann")
+	b.says(cli.ExitDone, "event remove seminar/TOR:old", "", "TORC:ann")
+
+	b.run(cli.ExitDone, "cluster upgrade --yes", "")
+	for _, flags := range []string{"", " --yes", " --dry-run"} {
+		b.says(cli.ExitRefused, "event remove seminar/TOR:new"+flags, "", "has_bookings", "--bookings cancel")
+	}
+	b.says(cli.ExitDone, "event bookings seminar/TOR:new", "", "TORC:ann")
+	b.says(cli.ExitDone, "event remove seminar/TOR:new --bookings rebook", "", "TORC:ann")
+}
+
+func TestSmallerCapacityStaysAfterTheRaise(t *testing.T) {
+	t.Parallel()
+	b := newBoxOfficeAtTheFloor(t)
+	b.run(cli.ExitDone, "plan put TOR:hall -", `{"rows":[{"row":"A","places":"1-30"}]}`)
+	for _, event := range []string{"seminar/TOR:old", "seminar/TOR:new", "seminar/TOR:imported"} {
+		b.run(cli.ExitDone, "event add "+event+" --capacity 10 --date 2098-03-04 --seats-per-customer 20", "")
+	}
+	b.says(cli.ExitDone, "event add seminar/TOR:old --plan TOR:hall -o json", "", `"capacity":30`)
+
+	b.run(cli.ExitDone, "cluster upgrade --yes", "")
+	b.says(cli.ExitDone, "event add seminar/TOR:new --plan TOR:hall -o json", "", `"capacity":10`, `"seatsOffSale":20`)
+	b.says(cli.ExitDone, "import - --dry-run", "event,plan\nseminar/TOR:imported,TOR:hall\n", "leaves 20 of 30 seats unsold")
+}
+
+func TestClosingTimeMovesAfterTheRaise(t *testing.T) {
+	t.Parallel()
+	b := newBoxOfficeAtTheFloor(t)
+	const add = "event add seminar/TOR:talk -o json "
+	b.run(cli.ExitDone, add+"--capacity 3 --date 2098-01-04 --opens 2098-01-01T00:00:00Z --closes 2098-01-04T18:00:00Z", "")
+	b.says(cli.ExitDone, add+"--date 2098-01-05", "", `"closes":"2098-01-04T18:00:00Z"`)
+
+	b.run(cli.ExitDone, "cluster upgrade --yes", "")
+	_, notes := b.run(cli.ExitDone, "event add seminar/TOR:talk --date 2098-01-15", "")
+	if !strings.Contains(notes, "2098-01-14T18:00:00Z") || strings.Contains(notes, "--closes") {
+		t.Errorf("got the notes %q, want the closing time ten days later, and no advice to change it", notes)
+	}
+	b.says(cli.ExitRefused, "event add seminar/TOR:talk --date 2097-12-01", "", "closes_cannot_move", "--clear closes")
+	b.compareDryRun("event,date\nseminar/TOR:talk,2097-12-01\n")
+}
+
+func TestStatusListsTheEventsThatTheRaiseCloses(t *testing.T) {
+	t.Parallel()
+	b := newBoxOfficeAtTheFloor(t)
+	for _, event := range []string{
+		"seminar/TORM100519", "seminar/TOR:future --date 2098-03-04", "seminar/TOR:closed --date 2024-03-03 --closes 2024-03-03T00:00:00Z",
+		"seminar/TOR:past --date 2024-03-04",
+	} {
+		b.run(cli.ExitDone, "event add --capacity 9 "+event, "")
+	}
+	b.run(cli.ExitDone, "book --customer TORC:ann seminar/TOR:past", "")
+	b.waitBrowsed("TOR:past")
+
+	var status cluster.Status
+	_, stdout, _ := b.attempt("cluster status -o json", "")
+	if err := json.Unmarshal([]byte(stdout), &status); err != nil || status.Raise == nil || status.Raise.Closings == nil {
+		t.Fatalf("got %v and the status %s, want a list of closings", err, stdout)
+	}
+	var listed []string
+	for _, closing := range status.Raise.Closings.Events {
+		listed = append(listed, closing.Event.String())
+	}
+	if want := []string{"seminar/TOR:past"}; !slices.Equal(listed, want) {
+		t.Errorf("the raise closes %q, want %q", listed, want)
+	}
+	b.says(cli.ExitUsage, "cluster upgrade", "", "seminar/TOR:past")
+	b.says(cli.ExitRefused, "settings --close-custom-when-over=false", "", "upgrade_required")
+
+	b.run(cli.ExitDone, "cluster upgrade --yes", "")
+	bob := b.as("TORC:bob")
+	bob.says(cli.ExitRefused, "book seminar/TOR:past", "", "sales_closed")
+	bob.run(cli.ExitDone, "book seminar/TORM100519", "")
+	b.run(cli.ExitDone, "settings --close-custom-when-over=false", "")
+	bob.run(cli.ExitDone, "book seminar/TOR:past", "")
+}
