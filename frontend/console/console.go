@@ -21,6 +21,7 @@
 //   - Every text that a guest can see comes from a catalogue, through language.js. Staff pages use those in English,
 //     and have their own texts in the code.
 //   - Only ids.js parses IDs. dates.js works out when an event takes place, and seats.js counts seats.
+//   - An event's dates and times are those of its city (localtime.js), wherever the browser is.
 //   - Only passes.js displays ticket codes. search.js keeps a code that is scanned into a search field out of URLs,
 //     which end up in logs.
 //   - Deadlines are measured by the servers' clock (clock.js), because the browser's may be wrong.

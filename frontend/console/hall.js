@@ -8,6 +8,7 @@ import {HallReader} from './hallreader.js';
 import styles from './element.css';
 import {elementWords, fill, hallWords} from './common/hallwords.js';
 import {eventOf, keyOf} from './common/keys.js';
+import {knownZone} from './common/localtime.js';
 import {html, render} from './common/markup.js';
 import {TicketTypes} from './common/tickettypes.js';
 import {paces, poll, watchClock} from './common/polling.js';
@@ -376,7 +377,10 @@ class HallElement extends HTMLElement {
     const {hall, letters = '', sales: {opens = '', closes = ''} = {}} = this.#reader ?? {};
     const all = [...hall?.categories.keys() ?? []];
     if (this.#now < Date.parse(opens)) {
-      const time = new Date(opens).toLocaleString(undefined, {dateStyle: 'medium', timeStyle: 'short'});
+      const time = new Date(opens).toLocaleString(undefined, {
+        day: 'numeric', month: 'short', year: 'numeric', hour: 'numeric', minute: '2-digit',
+        timeZone: knownZone(this.#reader?.zone), timeZoneName: 'short',
+      });
       return {barred: all, why: fill(words.notOpen, {time})};
     }
     if (this.#now >= Date.parse(closes)) {

@@ -63,6 +63,11 @@ export class HallReader {
     this.signal = signal;
   }
 
+  /** @returns {string | undefined} the time zone of the event's city */
+  get zone() {
+    return this.#timing?.zone;
+  }
+
   /** @returns {boolean} */
   get hasEnded() {
     return this.#timing !== undefined && hasEnded(this.#timing.event, this.#timing.zone, this.clock.now());

@@ -39,8 +39,8 @@ export class Api {
   clock = new Clock();
   /** @type {{sequence?: number, setup?: string}} the log index and the setup's tag, from the last page of events */
   marks = {};
-  /** @type {Record<string, string | undefined>} by city, from the same page; only for a visitor who isn't signed in */
-  zones = {};
+  /** @type {Record<string, string | undefined> | undefined} by city, from the same page; empty after signing in */
+  zones = undefined;
   /** @type {Map<string, {tag: string, content: any, at: number}>} by path, the one that was used last at the end */
   #kept = new Map();
 

@@ -3,8 +3,9 @@
 import {isolated} from './bidi.js';
 import {daysInFull, when} from './dates.js';
 import {cityOf, isOwn} from './ids.js';
-import {formatDate, t} from './language.js';
+import {formatDate, t, zoneName} from './language.js';
 import {withLinks} from './links.js';
+import {knownZone, localText} from './localtime.js';
 import {html} from './markup.js';
 import {timeOfDay} from './words.js';
 
@@ -15,16 +16,16 @@ import {timeOfDay} from './words.js';
 const shortDescription = 160;
 
 /** @type {Intl.DateTimeFormatOptions} */
-const momentStyle = {
-  day: 'numeric', month: 'short', year: 'numeric', hour: '2-digit', minute: '2-digit', timeZoneName: 'short',
-};
+const momentStyle = {day: 'numeric', month: 'short', year: 'numeric', timeZone: 'UTC'};
 
 /**
- * moment returns an instant in the browser's time zone: 10 May 2027, 14:05 CEST.
+ * moment returns an instant as the clocks of zone show it: 10 May 2027, 14:05 CEST.
  * @param {string} time
+ * @param {string} [zone] of the event that time is about; by default, that of the device
  */
-export function moment(time) {
-  return formatDate(time, momentStyle);
+export function moment(time, zone) {
+  const [date, clock] = localText(Date.parse(time), zone).split('T');
+  return `${formatDate(date, momentStyle)}, ${timeOfDay(clock)} ${zoneName(time, knownZone(zone))}`;
 }
 
 /**
@@ -202,13 +203,14 @@ export function salesAt({opens, closes}, now) {
 
 /**
  * salesWindow returns a sentence about the sales window, if there is one.
- * @param {Details} details
- * @param {number} now
+ * @param {import('./session.js').Session} session
+ * @param {Captioned} event
  */
-export function salesWindow(details, now) {
-  const {opens = '', closes = ''} = details;
-  const times = {opens: opens && moment(opens), closes: closes && moment(closes)};
-  switch (salesAt(details, now)) {
+export function salesWindow(session, event) {
+  const {opens = '', closes = ''} = session.withClosing(event);
+  const zone = session.zoneAt(event);
+  const times = {opens: opens && moment(opens, zone), closes: closes && moment(closes, zone)};
+  switch (salesAt({opens, closes}, session.api.clock.now())) {
     case 'early':
       return t(closes ? 'sales.fromUntil' : 'sales.from', times);
     case 'closed':
@@ -220,12 +222,12 @@ export function salesWindow(details, now) {
 
 /**
  * about shows description and sales window. A long description is folded.
- * @param {Details} details
- * @param {number} now
+ * @param {import('./session.js').Session} session
+ * @param {Captioned} event
  */
-export function about(details, now) {
-  const {description = ''} = details;
-  const sales = salesWindow(details, now);
+export function about(session, event) {
+  const {description = ''} = event;
+  const sales = salesWindow(session, event);
   const text = html`<p class="description" dir="auto">${withLinks(description)}</p>`;
   const isLong = description.length > shortDescription || description.split('\n').length > 3;
   return (description || sales) && html`

@@ -2,7 +2,7 @@
 
 import {readShortID} from './ids.js';
 import {formatDate, t} from './language.js';
-import {day, slotName, timeOfDay, today} from './words.js';
+import {day, slotName, timeOfDay} from './words.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
 
@@ -62,9 +62,10 @@ export function endDateOf(event) {
  * shownUntil returns the last day on which a manager's calendar has an event. One that only lasts past midnight is on
  * its first day, and also on today while it may be running.
  * @param {Captioned} event
+ * @param {string} today in its city
  */
-export function shownUntil(event) {
-  return lastDayOf(event) === today() ? today() : endDateOf(event) ?? dateOf(event);
+export function shownUntil(event, today) {
+  return lastDayOf(event) === today ? today : endDateOf(event) ?? dateOf(event);
 }
 
 /**
@@ -93,14 +94,6 @@ export function slotOf({eventID, startTime}) {
  */
 export function startOf(event) {
   return `${dateOf(event)} ${slotOf(event)} ${event.startTime ?? ''}`;
-}
-
-/**
- * isPast reports whether the last day of an event is over.
- * @param {Captioned} event
- */
-export function isPast(event) {
-  return dateOf(event) !== '' && lastDayOf(event) < today();
 }
 
 /**

@@ -1,9 +1,7 @@
 // Whether an event has finished. The programme doesn't offer such an event, whatever the cluster's settings.
 
+import {lastZone} from './localtime.js';
 import {endOf} from './showend.js';
-
-/** lastZone is the last one in which a day ends. The sign of such names is inverted, so this is UTC−12. */
-const lastZone = 'Etc/GMT+12';
 
 /**
  * hasEnded assumes lastZone if zone is unknown. Using the device's zone could turn away a visitor who books from

@@ -2,7 +2,6 @@
 // bookings and guest lists, and whether the seats of a booking with several items are together.
 
 import {isolated} from './bidi.js';
-import {isPast} from './dates.js';
 import {Failure, asFailure} from './failure.js';
 import {categoryWords, hallOf, isSplit} from './hall.js';
 import {changed} from './markup.js';
@@ -99,7 +98,7 @@ export class Halls {
    */
   isSplit(booking) {
     const {places = [], split = false} = booking;
-    const isWorthReadingPlan = places.length > 1 && !isPast(booking);
+    const isWorthReadingPlan = places.length > 1 && !this.session.isPast(booking);
     return isWorthReadingPlan ? isSplit(this.of(booking), places) : split;
   }
 

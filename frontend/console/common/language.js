@@ -11,6 +11,9 @@ let entries = {};
 /** @type {Map<Intl.DateTimeFormatOptions, Intl.DateTimeFormat>} Creating a format takes much longer than using it. */
 const dateFormats = new Map();
 
+/** @type {Map<string | undefined, Intl.DateTimeFormat>} by zone */
+const zoneFormats = new Map();
+
 /** @type {Intl.PluralRules} */
 let pluralRules;
 
@@ -21,6 +24,7 @@ let numberFormat;
 export function useCatalogue(catalogue) {
   entries = catalogue;
   dateFormats.clear();
+  zoneFormats.clear();
   pluralRules = new Intl.PluralRules(locale());
   numberFormat = new Intl.NumberFormat(locale());
 }
@@ -77,4 +81,15 @@ export function formatDate(time, style) {
   const format = dateFormats.get(style) ?? new Intl.DateTimeFormat(locale(), style);
   dateFormats.set(style, format);
   return format.format(new Date(time));
+}
+
+/**
+ * zoneName returns the short name that a time zone has at time, such as CEST.
+ * @param {string} time
+ * @param {string | undefined} timeZone one that the browser knows; by default, that of the device
+ */
+export function zoneName(time, timeZone) {
+  const format = zoneFormats.get(timeZone) ?? new Intl.DateTimeFormat(locale(), {timeZone, timeZoneName: 'short'});
+  zoneFormats.set(timeZone, format);
+  return format.formatToParts(new Date(time)).find(({type}) => type === 'timeZoneName')?.value;
 }

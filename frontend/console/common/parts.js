@@ -1,6 +1,5 @@
 // Markup that views share, above all the states of loads and actions in words.
 
-import {isPast} from './dates.js';
 import {t} from './language.js';
 import {html} from './markup.js';
 import {reasonFor} from './reasons.js';
@@ -141,8 +140,9 @@ export function choices(name, options, checked, handler) {
 
 /**
  * pastTag marks an event whose last day is over.
+ * @param {import('./session.js').Session} session
  * @param {import('./types.js').Captioned} event
  */
-export function pastTag(event) {
-  return isPast(event) && html`<small class="tag">${t('event.past')}</small>`;
+export function pastTag(session, event) {
+  return session.isPast(event) && html`<small class="tag">${t('event.past')}</small>`;
 }

@@ -89,6 +89,7 @@ export class Passes {
     const ids = this.session.hidesIDs ? [] : [orderID && t('order.named', {id: orderID}), showsID && customer];
     const numbers = [t('ticket.number', {number: String(ticket.ticket)}), ...ids];
     const rows = this.pictures.value?.[code];
+    const entered = checkedIn && moment(checkedIn, this.session.zoneAt(booking));
     const substitute = t(this.pictures.failure ? 'ticket.typeCode' : 'ticket.loadingCode');
 
     return html`
@@ -99,7 +100,7 @@ export class Passes {
           ${ticket.ticketType && html`<p class="claim where"><b><bdi>${ticket.ticketType}</bdi></b></p>`}
           ${ticket.place && html`<p class="claim where">${placeWords([ticket.place])}</p>`}
           <p class="claim">${[share, this.session.halls.labelOf(booking, category)].filter(Boolean).join(', ')}</p>
-          ${checkedIn && html`<p class="claim">${t('ticket.checkedIn', {time: moment(checkedIn)})}</p>`}
+          ${entered && html`<p class="claim">${t('ticket.checkedIn', {time: entered})}</p>`}
           <p class="id">${numbers.filter(Boolean).join(', ')}</p>
           ${this.buttons?.(booking, ticket)}
         </div>

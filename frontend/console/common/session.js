@@ -7,12 +7,13 @@ import {Halls} from './halls.js';
 import {cityOf, customerPath, isOwn, roleOf} from './ids.js';
 import {t} from './language.js';
 import {Load, always} from './load.js';
+import {knownZone, lastZone, todayIn} from './localtime.js';
 import {paces, poll} from './polling.js';
 import {tab} from './storage.js';
 import {defaultTypes} from './words.js';
 import {salesAt} from './captions.js';
 import {endOf} from './showend.js';
-import {dayLength} from './dates.js';
+import {dayLength, lastDayOf} from './dates.js';
 
 /**
  * sameMoment is in milliseconds. A session loads the setup (cities, types and settings) when it starts, but the
@@ -304,7 +305,7 @@ export class Session {
    * @returns {T}
    */
   withClosing(event) {
-    const zone = this.settings.value?.closeAtEnd && !event.closes && this.zoneOf(cityOf(event.eventID));
+    const zone = this.settings.value?.closeAtEnd && !event.closes && this.zoneAt(event);
     const end = zone ? endOf(event, zone) : Infinity;
     return end <= this.api.clock.now() ? {...event, closes: new Date(end).toISOString()} : event;
   }
@@ -325,7 +326,7 @@ export class Session {
 
   /** @param {import('./types.js').Captioned} event */
   hasEnded(event, at = this.api.clock.now()) {
-    return hasEnded(event, this.zoneOf(cityOf(event.eventID)), at);
+    return hasEnded(event, this.zoneAt(event), at);
   }
 
   /** siteName is the name of the venue, or empty. */
@@ -338,6 +339,48 @@ export class Session {
    * @param {string} code
    */
   zoneOf(code) {
-    return this.registry.value?.cities.find(({city}) => city === code)?.zone ?? this.api.zones[code];
+    return this.registry.value?.cities.find(({city}) => city === code)?.zone ?? this.api.zones?.[code];
+  }
+
+  /**
+   * zoneAt is zoneOf for the city of event.
+   * @param {{eventID: string}} event
+   */
+  zoneAt(event) {
+    return this.zoneOf(cityOf(event.eventID));
+  }
+
+  /** homeZone is the time zone of the user's own city, if that has one. */
+  get homeZone() {
+    return this.zoneOf(this.homeCity);
+  }
+
+  /** today is the date in the user's own city. If that has no time zone, staff are assumed to be there. */
+  get today() {
+    return todayIn(this.homeZone);
+  }
+
+  /**
+   * firstCurrentDay returns the first day that is not over in all of cities. Without a time zone, a city's day is over
+   * only once it is over everywhere.
+   * @param {string[]} cities their codes
+   */
+  firstCurrentDay(cities = Object.keys(this.cities)) {
+    const days = cities.map((code) => todayIn(knownZone(this.zoneOf(code)) ?? lastZone));
+    return days.sort()[0] ?? todayIn(lastZone);
+  }
+
+  /** @returns {boolean} whether the response that has the cities' time zones is still to come */
+  get awaitsZones() {
+    return this.isStranger ? this.api.zones === undefined : this.registry.state === 'loading';
+  }
+
+  /**
+   * isPast reports whether the last day of event is over in its city.
+   * @param {import('./types.js').Captioned} event
+   */
+  isPast(event) {
+    const lastDay = lastDayOf(event);
+    return lastDay !== '' && lastDay < this.firstCurrentDay([cityOf(event.eventID)]);
   }
 }

@@ -15,12 +15,12 @@ export function summary(session, event) {
     const times = timesOf(event) && html`, <span class="times">${timesOf(event)}</span>`;
     return html`
       <p><b class="named"><bdi>${event.title}</bdi></b></p>
-      <p>${daysInFull(event)}${times} ${pastTag(event)}</p>
+      <p>${daysInFull(event)}${times} ${pastTag(session, event)}</p>
       <p class="soft">${placeOf(session, event)}</p>`;
   }
 
   return html`
-    <p><b>${daysInFull(event)}</b> ${pastTag(event)}</p>
+    <p><b>${daysInFull(event)}</b> ${pastTag(session, event)}</p>
     ${caption(event)}
     <p>${kindOf(session, event)} ${session.showsIDOf(event) && html`<span class="id">${event.eventID}</span>`}</p>`;
 }

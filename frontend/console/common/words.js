@@ -23,7 +23,6 @@ export const labelled = (label, subject) => t('page.labelled', {label, subject})
 export const count = (number, word) => `${number.toLocaleString('en')} ${word}${number === 1 ? '' : 's'}`; // 2 seats
 export const list = (words) => listFormat.format(words); // n1, n2 and n3
 export const clock = (time) => new Date(time).toTimeString().slice(0, 8); // 14:05:00, where the page is looked at
-export const today = () => new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString().slice(0, 10); // there, too
 
 /** timeOfDay returns a time such as 19:30 as the language writes it. Words such as "evening" stay as they are. */
 export function timeOfDay(time) {

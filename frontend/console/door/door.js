@@ -8,7 +8,7 @@ import {changed, html} from '../common/markup.js';
 import {choices, loaded, signOutQuestion} from '../common/parts.js';
 import {paces, watchClock} from '../common/polling.js';
 import {deadline, either, repeat} from '../common/time.js';
-import {keyOf, today} from '../common/words.js';
+import {keyOf} from '../common/words.js';
 import {earlierScans, results, soundOf} from './answers.js';
 import {attention} from './attention.js';
 import {Camera} from './camera.js';
@@ -370,7 +370,7 @@ export class DoorView {
           <header>
             <div>
               <h1><bdi>${events.length > 1 ? `${events.length} events` : headingOf(session, events[0])}</bdi></h1>
-              ${events.length === 1 && timeLine(events[0])}
+              ${events.length === 1 && timeLine(session, events[0])}
             </div>
             <p class="turnout">
               ${current.value && turnout(current.value)}
@@ -439,7 +439,7 @@ export class DoorView {
       const count = this.#latest(event) ? turnout([event]) : html`<b>This event has been removed.</b>`;
       return html`
         <li data-key="${keyOf(event)}">
-          <div><b><bdi>${name}</bdi></b>${timeLine(event)}<p>${this.current.value && count}</p></div>
+          <div><b><bdi>${name}</bdi></b>${timeLine(setup, event)}<p>${this.current.value && count}</p></div>
           ${events.length > 1 && html`
             <button class="quiet" data-do="drop" value="${keyOf(event)}" aria-label="Remove ${name} from this door"
               >Remove</button>`}
@@ -465,9 +465,10 @@ export class DoorView {
 
 /**
  * timeLine says when and where an event is. The cluster checks tickets in on any day, so another day is marked.
+ * @param {import('../common/session.js').Session} session
  * @param {Listed} event
  */
-function timeLine(event) {
-  const isToday = dateOf(event) <= today() && today() <= lastDayOf(event);
+function timeLine({today}, event) {
+  const isToday = dateOf(event) <= today && today <= lastDayOf(event);
   return html`<p class="soft">${appointment(event)} ${!isToday && html`<small class="tag">not today</small>`}</p>`;
 }

@@ -8,7 +8,7 @@ import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
 import {hasPaused, searchIn} from '../common/search.js';
-import {firstDate, keyOf, lastDate, today} from '../common/words.js';
+import {firstDate, keyOf, lastDate} from '../common/words.js';
 
 const pageSize = 20;
 
@@ -57,7 +57,7 @@ export class Picker {
 
   /** @returns {string} */
   get date() {
-    return this.#date || today();
+    return this.#date || this.session.today;
   }
 
   /** @param {string} date */
@@ -112,7 +112,7 @@ export class Picker {
       </form>
       <p data-key="scanned" role="status">${this.#wasScanned && 'Choose an event before you scan tickets.'}</p>
       <div class="head" data-key="day">
-        <h2>${this.date === today() && 'Today, '}${dayInFull(this.date)}</h2>
+        <h2>${this.date === this.session.today && 'Today, '}${dayInFull(this.date)}</h2>
         <span class="soft">${this.session.cityName(this.session.homeCity)}</span>
       </div>
       ${loaded(this.page, 'the events', (page) => this.#list(page, buttonFor))}`;

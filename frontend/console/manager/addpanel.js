@@ -3,7 +3,7 @@
 import {lanes} from './calendar.js';
 import {nounOf, salesWindow} from '../common/captions.js';
 import {CategoryRows} from './categories.js';
-import {dateOf, dayLength, dayOffset, isPast, whenInFull} from '../common/dates.js';
+import {dateOf, dayLength, dayOffset, whenInFull} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {
   descriptionFields, differences, editsIn, leadingFields, membersOf, salesFold, termFields, textsOf, ticketTypeFields,
@@ -183,10 +183,10 @@ export class AddPanel {
 
     this.folds.reopenUsed();
 
-    const city = this.view.session.homeCity;
+    const {homeCity: city, homeZone: zone} = this.view.session;
     const {date, ...undated} = this.typed;
     const name = this.#ownName;
-    const members = membersOf({capacity: this.#places ? '' : `${usualSeats}`, ...(name ? this.typed : undated)});
+    const members = membersOf({capacity: this.#places ? '' : `${usualSeats}`, ...(name ? this.typed : undated)}, zone);
     members.blocked = this.#blocked ?? null;
     const draft = {
       eventType: this.eventType,
@@ -242,7 +242,8 @@ export class AddPanel {
           const title = hasDetails(draft) ? 'Event saved.' : 'Number of seats updated.';
           return {title, text: `The event already existed. It now has ${count(event.capacity, 'seat')}.`};
         }
-        const text = isPast(event) ? 'Its date is in the past.' : whoCanBook(this.view.session, event);
+        const {session} = this.view;
+        const text = session.isPast(event) ? 'Its date is in the past.' : whoCanBook(session, event);
         return {title: 'Event added.', text};
       },
     });
@@ -270,7 +271,7 @@ export class AddPanel {
           </div>
           ${seats > 0 && seats < places && unsold(places, seats)}
           ${this.#ticketingFold()}
-          ${salesFold(this.typed, this.folds)}
+          ${salesFold(this.typed, this.folds, this.view.session.homeZone)}
           ${this.#idFold()}
         </div>
         <p class="submit">
@@ -389,7 +390,8 @@ export class AddPanel {
     const name = existing.title ? html`“<bdi>${existing.title}</bdi>”` : 'It';
     const booked = count(existing.booked, (existing.seatsPerCustomer ?? 1) > 1 ? 'booked seat' : 'booking');
     const facts = [name, ` has ${count(existing.capacity, 'seat')} and ${booked}.`];
-    const changes = hasDetails(draft) && differences(existing, {...existing, ...draft.details});
+    const {homeZone} = this.view.session;
+    const changes = hasDetails(draft) && differences(existing, {...existing, ...draft.details}, homeZone);
 
     const {session} = this.view;
     const noun = nounOf(session, draft);
@@ -429,7 +431,7 @@ function nameField(typed, name) {
  * @param {import('../common/types.js').Event} event
  */
 function whoCanBook(session, event) {
-  const sales = salesWindow(session.withClosing(event), session.api.clock.now());
+  const sales = salesWindow(session, event);
   if (!event.paid && session.hasOpenSignIn) {
     return sales || 'People can book it now.';
   }

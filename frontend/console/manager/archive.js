@@ -1,6 +1,7 @@
 // The step in which a manager saves the guest list of an event that is over, and has the cluster forget the event.
 
-import {dateOf, isPast, overAt, whenInFull} from '../common/dates.js';
+import {moment} from '../common/captions.js';
+import {dateOf, overAt, whenInFull} from '../common/dates.js';
 import {readGuests} from './doorlist.js';
 import {Failure} from '../common/failure.js';
 import {changed, html} from '../common/markup.js';
@@ -31,7 +32,7 @@ export class Archive {
 
   /** @returns {boolean} whether the event lies in the past */
   get isOffered() {
-    return isPast(this.panel.shown) || this.#isOver;
+    return this.panel.view.session.isPast(this.panel.shown) || this.#isOver;
   }
 
   get #isOver() {
@@ -91,7 +92,7 @@ export class Archive {
   render(isAsked) {
     const {shown, view} = this.panel;
     if (!this.#isOver) {
-      const from = new Date(this.#overAt).toLocaleString('en', {dateStyle: 'full', timeStyle: 'short'});
+      const from = moment(new Date(this.#overAt).toISOString(), view.session.zoneAt(shown));
       return html`
         <p class="row" data-key="not over"
           >You can archive it from ${from}, once the event date has passed in every time zone.</p>`;

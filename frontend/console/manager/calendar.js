@@ -3,7 +3,7 @@
 import {slotOf} from '../common/dates.js';
 import {entry, inOrder} from './entry.js';
 import {html} from '../common/markup.js';
-import {day, today} from '../common/words.js';
+import {day} from '../common/words.js';
 
 /** lanes are the short names of the slots. */
 export const lanes = ['am', 'pm', 'eve'];
@@ -35,9 +35,10 @@ export function calendar(days, context) {
  * @param {Context} context
  */
 function cell({date, events, hasMore}, context) {
-  const isOver = date < today();
+  const {session} = context;
+  const isOver = date < session.firstCurrentDay([session.homeCity]);
   return html`
-    <div class="cell ${date === today() && 'today'} ${isOver && 'past'}" data-key="${date}">
+    <div class="cell ${date === session.today && 'today'} ${isOver && 'past'}" data-key="${date}">
       <p class="date">
         <button data-do="day" value="${date}" aria-label="${day(date)}" ${events.length === 0 && html`tabindex="-1"`}
           ><span class="weekday">${day(date).slice(0, 3)} </span>${Number(date.slice(8))}</button>

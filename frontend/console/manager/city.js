@@ -23,7 +23,7 @@ import {either} from '../common/time.js';
 import {narrow, timetable} from './timetable.js';
 import {TypesPanel} from './typespanel.js';
 import {UnsavedWork} from './unsaved.js';
-import {canHaveEvents, defaultTypes, keyOf, monthName, monthOffset, today} from '../common/words.js';
+import {canHaveEvents, defaultTypes, keyOf, monthName, monthOffset} from '../common/words.js';
 import {paces} from '../common/polling.js';
 
 /**
@@ -41,7 +41,8 @@ import {paces} from '../common/polling.js';
 const addButton = '.title [data-do=add]';
 
 export class CityView {
-  month = today().slice(0, 7);
+  /** #month is empty until the manager turns to one, because the city's time zone may not be known yet. */
+  #month = '';
   /** day is the date that is shown in place of the month, or empty. */
   day = '';
   /** pages is how many pages of the day are shown. */
@@ -64,7 +65,7 @@ export class CityView {
   programme = new Load(
     () => {
       const {month, day, pages, search: q, showsSales: isWhole} = this;
-      return {city: this.session.homeCity, month, day, pages, q, isWhole};
+      return {city: this.session.homeCity, today: this.session.today, month, day, pages, q, isWhole};
     },
     (question, signal, previous) => this.reader.answer(question, signal, previous));
   /** @type {Load<string, string[]>} */
@@ -81,6 +82,15 @@ export class CityView {
     this.reader = new ProgrammeReader(session.api);
     session.keep('city', this, ['month', 'day', 'venue', 'showsSales']);
     new UnsavedWork(this).protect();
+  }
+
+  /** @returns {string} */
+  get month() {
+    return this.#month || this.session.today.slice(0, 7);
+  }
+
+  set month(month) {
+    this.#month = month;
   }
 
   /** @returns {boolean} whether DEMS is known to email guests */
@@ -305,7 +315,8 @@ export class CityView {
 
   /** @returns {import('../common/markup.js').Markup} */
   render() {
-    const date = this.day || (today().startsWith(this.month) ? today() : `${this.month}-01`);
+    const {today} = this.session;
+    const date = this.day || (today.startsWith(this.month) ? today : `${this.month}-01`);
     const hasSide = this.panel !== undefined || this.action.state !== 'idle';
     return html`
       <div class="title">

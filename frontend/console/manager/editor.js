@@ -67,6 +67,10 @@ export class Editor {
     return this.panel.view;
   }
 
+  get #zone() {
+    return this.view.session.homeZone;
+  }
+
   /** input is what the manager has entered. It includes the base, so that a colleague's edit is still noticed. */
   get input() {
     const {base, edits, step} = this;
@@ -95,14 +99,14 @@ export class Editor {
     if (base) {
       this.base = base;
 
-      const typed = editsIn(form, base);
+      const typed = editsIn(form, base, this.#zone);
       const isNew = (/** @type {string} */ name) => typed[name] !== this.edits[name];
       this.#hasOwnEnd ||= ['endDate', 'endTime'].some(isNew);
       if (['date', 'startTime'].some(isNew) && !this.#hasOwnEnd) {
         keepLength(form, base);
       }
 
-      this.edits = editsIn(form, base);
+      this.edits = editsIn(form, base, this.#zone);
       this.categories.read(form);
       validate(form, this.edits);
     }
@@ -151,7 +155,7 @@ export class Editor {
       method: 'PUT',
       path,
       headers: base && {'If-Match': `"${base.revision}"`},
-      body: hasDetails ? membersOf(edits) : {capacity: keepsFollowing ? null : capacity},
+      body: hasDetails ? membersOf(edits, this.#zone) : {capacity: keepsFollowing ? null : capacity},
       done: async ({outcome, event}) => {
         await this.panel.details.refresh();
         this.#saved(event, edits);
@@ -190,7 +194,7 @@ export class Editor {
     if (form && this.base && JSON.stringify(this.edits) !== JSON.stringify(sent)) {
       this.base = event;
       this.overtaken = undefined;
-      this.edits = editsIn(form, event);
+      this.edits = editsIn(form, event, this.#zone);
       return;
     }
 
@@ -239,7 +243,7 @@ export class Editor {
   /** @param {Event} event as it is now, or was last */
   render(event) {
     const {step} = this;
-    const texts = {...textsOf(this.base ?? event), ...this.edits};
+    const texts = {...textsOf(this.base ?? event, this.#zone), ...this.edits};
 
     // Save changes its class with the question, so the second half of a double click does not answer it.
     const save = html`
@@ -291,10 +295,10 @@ export class Editor {
    * @param {import('./fields.js').Texts} texts
    */
   #stepFields(event, texts) {
-    const firstDay = texts.date || dateOf(event);
+    const dates = {endsFrom: texts.date || dateOf(event), zone: this.#zone};
     switch (this.step) {
       case 'postpone':
-        return postponement(event, texts, firstDay);
+        return postponement(event, texts, dates);
       case 'terms':
         return [
           termFields(texts, this.categories.render(event.byCategory, this.view.session.halls.of(event))),
@@ -303,7 +307,7 @@ export class Editor {
       case 'ticketTypes':
         return ticketTypeFields(texts);
       default:
-        return detailFields(texts, {hasDate: isOwn(event.eventID), endsFrom: firstDay}, this.panel.folds);
+        return detailFields(texts, {...dates, hasDate: isOwn(event.eventID)}, this.panel.folds);
     }
   }
 
@@ -312,7 +316,7 @@ export class Editor {
    * @param {Event} after
    */
   #question(before, after) {
-    const changes = differences(before, after);
+    const changes = differences(before, after, this.#zone);
     return note({
       key: 'confirmation',
       title: 'Your changes were not saved, because someone else has edited this event.',

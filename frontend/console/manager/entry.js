@@ -1,7 +1,7 @@
 // An event as a button in the month, the day and the results of a search. Its fill is the seats that are booked.
 
 import {demand, timesOf, titleOf} from '../common/captions.js';
-import {isPast, lastDayOf, shownUntil, startOf, timeOf, when} from '../common/dates.js';
+import {lastDayOf, shownUntil, startOf, timeOf, when} from '../common/dates.js';
 import {html} from '../common/markup.js';
 import {day, keyOf} from '../common/words.js';
 
@@ -42,11 +42,11 @@ export function entry(event, {session, chosen, hidesVenue}) {
 
   return html`
     <button data-key="${key}" data-do="choose" value="${key}" class="entry ${!available && 'full'}"
-      aria-pressed="${String(key === chosen)}" aria-label="${label}${isPast(event) && ', past'}">
+      aria-pressed="${String(key === chosen)}" aria-label="${label}${session.isPast(event) && ', past'}">
       <progress max="${capacity}" value="${booked}" aria-hidden="true"></progress>
       <b dir="auto" title="${title}">${title || type}</b>
       ${venue && !hidesVenue && html`<small class="venue" dir="auto" title="${venue}">${venue}</small>`}
-      ${shownUntil(event) > event.date && html`<small>${day(event.date)} to ${day(lastDayOf(event))}</small>`}
+      ${shownUntil(event, session.today) > event.date && html`<small>${day(event.date)} to ${day(lastDayOf(event))}</small>`}
       ${time && html`<span>${time}</span>`}
       <span class="taken">${booked.toLocaleString('en')}/<wbr>${capacity.toLocaleString('en')}</span>
       ${more && html`<small>${more}</small>`}

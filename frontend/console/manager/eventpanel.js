@@ -185,7 +185,7 @@ export class EventPanel {
           <button class="quiet" data-do="close">Close</button>
         </div>
         <p class="fact">
-          <b>${daysInFull(shown)} ${pastTag(shown)}</b>
+          <b>${daysInFull(shown)} ${pastTag(view.session, shown)}</b>
           ${place && html`<span>${place}</span>`}
           <span class="id">${titleOf(shown) && `${type}, `}${shown.eventID}</span>
         </p>
@@ -208,7 +208,7 @@ export class EventPanel {
     const {seatsPerCustomer = 1, paid, ticketTypes = []} = event;
     const terms = [seatsPerCustomer > 1 && `Up to ${seatsPerCustomer} seats per customer. `, paid && 'Paid event.'];
     return html`
-      ${about(session.withClosing(event), session.api.clock.now())}
+      ${about(session, event)}
       <p data-key="seats">${[seats, demand(event), inside].filter(Boolean).join(', ')}</p>
       ${categories.length > 0 && html`<ul class="categories small soft" data-key="categories">${categories}</ul>`}
       ${terms.some(Boolean) && html`<p class="small soft" data-key="terms">${terms}</p>`}

@@ -3,6 +3,7 @@
 import {duration, moment} from '../common/captions.js';
 import {categoriesIn} from './categories.js';
 import {firstLinkIn, hostOf} from '../common/links.js';
+import {knownZone, localText, momentOf} from '../common/localtime.js';
 import {html} from '../common/markup.js';
 import {firstDate, lastDate} from '../common/words.js';
 
@@ -38,20 +39,22 @@ const paidOffer = 86_400;
  * textsOf returns what the fields hold for an event. They show less than it may have, such as the seconds of a time,
  * so only fields whose text has changed are sent.
  * @param {Record<string, any>} event
+ * @param {string} [zone] in which the fields show the sales times
  * @returns {Texts}
  */
-export function textsOf(event) {
-  return Object.fromEntries(Object.keys(fields).map((name) => [name, textOf(name, event[name] ?? '')]));
+export function textsOf(event, zone) {
+  return Object.fromEntries(Object.keys(fields).map((name) => [name, textOf(name, event[name] ?? '', zone)]));
 }
 
 /**
  * @param {string} name
  * @param {any} value
+ * @param {string} [zone]
  */
-function textOf(name, value) {
+function textOf(name, value, zone) {
   switch (fields[name].type) {
     case 'datetime-local':
-      return value && localTime(value);
+      return value && localText(Date.parse(value), zone);
     case 'categories':
       return categoriesText(Object.entries(value || {}));
     case 'paid':
@@ -71,21 +74,16 @@ function categoriesText(categories) {
   return categories.map(([name, seats]) => `${name} ${Number(seats)}`).sort().join(', ');
 }
 
-/** @param {string} time */
-function localTime(time) {
-  const date = new Date(time);
-  return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-}
-
 /**
  * editsIn returns the fields of a form that differ from an event.
  * @param {HTMLFormElement} form
  * @param {Values} event
+ * @param {string} [zone] in which the fields show the sales times
  * @returns {Texts}
  */
-export function editsIn(form, event) {
+export function editsIn(form, event, zone) {
   const given = new FormData(form);
-  const before = textsOf(event);
+  const before = textsOf(event, zone);
   const texts = Object.keys(fields).filter((name) => given.has(name)).map((name) => [name, String(given.get(name))]);
   const categories = categoriesIn(given);
   if (categories) {
@@ -97,17 +95,19 @@ export function editsIn(form, event) {
 /**
  * membersOf returns texts as the JSON fields of a request. An empty field clears its value.
  * @param {Texts} texts
+ * @param {string} [zone] in which the fields show the sales times
  * @returns {Record<string, any>}
  */
-export function membersOf(texts) {
-  return Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, valueOf(name, text)]));
+export function membersOf(texts, zone) {
+  return Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, valueOf(name, text, zone)]));
 }
 
 /**
  * @param {string} name
  * @param {string} text
+ * @param {string} [zone]
  */
-function valueOf(name, text) {
+function valueOf(name, text, zone) {
   if (text.trim() === '') {
     return null;
   }
@@ -116,7 +116,7 @@ function valueOf(name, text) {
     case 'number':
       return Number(text);
     case 'datetime-local':
-      return new Date(text).toISOString();
+      return new Date(momentOf(Date.parse(`${text}Z`), zone)).toISOString();
     case 'categories':
       return Object.fromEntries([...text.matchAll(/([^ ,]+) (\d+)/g)].map(([, key, seats]) => [key, Number(seats)]));
     case 'paid':
@@ -163,14 +163,15 @@ export function namedIn(members) {
  * differences lists the fields in which two states of an event differ.
  * @param {Record<string, any>} before
  * @param {Record<string, any>} after
+ * @param {string | undefined} zone of its city
  */
-export function differences(before, after) {
+export function differences(before, after, zone) {
   const meaning = (/** @type {string} */ name, /** @type {any} */ value) => {
     return value && fields[name].type === 'datetime-local' ? Date.parse(value) : textOf(name, value || '');
   };
   const names = Object.keys(fields).filter((name) => meaning(name, before[name]) !== meaning(name, after[name]));
   const shown = (/** @type {string} */ name, /** @type {any} */ value) => {
-    const text = wordsFor(name, value);
+    const text = wordsFor(name, value, zone);
     return text ? html`“<bdi>${text}</bdi>”` : 'nothing';
   };
 
@@ -183,12 +184,13 @@ export function differences(before, after) {
 /**
  * @param {string} name
  * @param {any} value
+ * @param {string | undefined} zone
  */
-function wordsFor(name, value) {
+function wordsFor(name, value, zone) {
   if (fields[name].type === 'paid') {
     return bookers[value ? 'true' : ''];
   }
-  return value && (fields[name].type === 'datetime-local' ? moment(value) : textOf(name, value));
+  return value && (fields[name].type === 'datetime-local' ? moment(value, zone) : textOf(name, value));
 }
 
 /**
@@ -208,6 +210,7 @@ function field(texts, name, attributes = '', isHalf = false) {
  * @typedef {object} Dates
  * @property {boolean} [hasDate] the date can be changed here
  * @property {string} endsFrom the earliest last day
+ * @property {string} [zone] of the city
  */
 
 /**
@@ -227,15 +230,16 @@ export function timeFields(texts, {hasDate, endsFrom}) {
 /**
  * @param {Texts} texts
  * @param {string[]} names opens, closes or both
+ * @param {string | undefined} zone
  */
-function salesFields(texts, names) {
+function salesFields(texts, names, zone) {
+  const whose = knownZone(zone) ?
+    `the city’s time zone, ${zone}` :
+    `your time zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}`;
   const instant = html`min="1970-01-02T00:00" max="9999-12-30T00:00" aria-describedby="zone"`;
   return html`
     ${names.map((name) => field(texts, name, instant))}
-    <p class="small soft" id="zone">
-      Sales times are in your time zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}. Leave a field empty for
-      no restriction.
-    </p>`;
+    <p class="small soft" id="zone">Sales times are in ${whose}. Leave a field empty for no restriction.</p>`;
 }
 
 /**
@@ -245,7 +249,8 @@ function salesFields(texts, names) {
  * @param {import('./folds.js').Folds} folds
  */
 export function detailFields(texts, dates, folds) {
-  return [leadingFields(texts, timeFields(texts, dates)), descriptionFields(texts), salesFold(texts, folds)];
+  const sales = salesFold(texts, folds, dates.zone);
+  return [leadingFields(texts, timeFields(texts, dates)), descriptionFields(texts), sales];
 }
 
 /**
@@ -286,13 +291,14 @@ export function descriptionFields(texts) {
  * salesFold has the sales times, and the time to accept an offer.
  * @param {Texts} texts
  * @param {import('./folds.js').Folds} folds
+ * @param {string | undefined} zone of the city
  */
-export function salesFold(texts, folds) {
+export function salesFold(texts, folds, zone) {
   const seconds = Number(texts.offerSeconds) || (texts.paid ? paidOffer : 0);
   const isUsed = Boolean(texts.opens || texts.closes || Number(texts.offerSeconds));
   return folds.render({key: 'sales', title: 'Sales times and waiting list', isUsed}, html`
     <div class="fields">
-      ${salesFields(texts, ['opens', 'closes'])}
+      ${salesFields(texts, ['opens', 'closes'], zone)}
       ${field(texts, 'offerSeconds', html`min="0" max="604800" aria-describedby="offer"`)}
       <p class="small soft" id="offer">
         When a seat becomes available, it is ${seconds > 0 ? `held for ${duration(seconds)}` : 'booked immediately'}
@@ -332,7 +338,7 @@ export function appointmentFields(texts, form) {
     <div class="fields" data-key="appointment">
       ${timeFields(texts, form)}
       ${field(texts, 'venue', html`dir="auto"`)}
-      ${form.hasCloses && salesFields(texts, ['closes'])}
+      ${form.hasCloses && salesFields(texts, ['closes'], form.zone)}
     </div>`;
 }
 

@@ -233,7 +233,8 @@ export class GuestPanel {
       'Bookings': [...bookings].sort((one, other) => isHere(other) - isHere(one)).map((one) => this.#booking(one)),
       'Orders': ordersIn(schedule).map((order) => this.#order(order)),
       'Holds': holds.filter(({orderID}) => !orderID).map((hold) => {
-        return this.#claim(hold, `held until ${moment(hold.expires)}`, this.#cancellations.hold(hold));
+        const until = moment(hold.expires, this.view.session.zoneAt(hold));
+        return this.#claim(hold, `held until ${until}`, this.#cancellations.hold(hold));
       }),
       'Waiting lists': waits.map((wait) => {
         return this.#claim(wait, `position ${wait.position}`, this.#cancellations.wait(wait));
@@ -298,9 +299,10 @@ export class GuestPanel {
       const seats = [aSeat(item.seats), session.halls.labelOf(item, item.category)].filter(Boolean).join(', ');
       return html`<p class="small">${labelOf(session, item)}: ${seats}</p>`;
     });
+    const until = order.expires && moment(order.expires, session.homeZone);
     return html`
       <li data-key="${order.orderID}">
-        <p><b>${order.orderID}</b> ${order.expires && html`<span>held until ${moment(order.expires)}</span>`}</p>
+        <p><b>${order.orderID}</b> ${until && html`<span>held until ${until}</span>`}</p>
         ${items}
         <p class="do" data-key="do">${this.#button(cancellation)}</p>
         ${this.#question(cancellation)}
@@ -326,7 +328,7 @@ export class GuestPanel {
   #caption(event) {
     const kind = kindOf(this.view.session, event);
     return html`
-      <p><b><bdi>${titleOf(event) || kind}</bdi></b> ${pastTag(event)}</p>
+      <p><b><bdi>${titleOf(event) || kind}</bdi></b> ${pastTag(this.view.session, event)}</p>
       <p class="soft">${appointment(event)}${titleOf(event) && `. ${kind}`}</p>`;
   }
 

@@ -44,9 +44,10 @@ export class Holds {
   #rows(page) {
     const {bookings, cursors} = page;
     const {session} = this.panel.view;
+    const until = (/** @type {string} */ time) => `until ${moment(time, session.homeZone)}`;
     const rows = merged(bookings, holdOf).map((hold) => html`
       <li data-key="${holdOf(hold)}">
-        ${guestLine(session, hold.customerID, [this.panel.partyOf(hold), `until ${moment(hold.expires)}`])}
+        ${guestLine(session, hold.customerID, [this.panel.partyOf(hold), until(hold.expires)])}
       </li>`);
     return html`
       <ul class="line" data-key="page ${cursors.length}" aria-label="Holds">${rows}</ul>

@@ -39,7 +39,7 @@ export class ImportView {
 
   /** @type {Load<number, import('./importfile.js').Answer>} */
   answer = new Load(() => this.file && this.#round, (_, signal) => {
-    return /** @type {ImportFile} */ (this.file).ask(this.session.api, this.session.homeCity, signal);
+    return /** @type {ImportFile} */ (this.file).ask(this.session, signal);
   });
 
   /**

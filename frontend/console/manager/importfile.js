@@ -3,7 +3,6 @@
 import {asFailure, Failure} from '../common/failure.js';
 import {contactMeanings} from './importwords.js';
 import {pause} from '../common/time.js';
-import {today} from '../common/words.js';
 
 /** maxFileBytes is the front end's limit. A browser may not read a rejection while it is still sending. */
 const maxFileBytes = 8 << 20;
@@ -209,18 +208,17 @@ export class ImportFile {
   /**
    * ask returns the preview, with the columns read as the front end advises. It returns a rejection instead of throwing
    * it, because retrying would not help.
-   * @param {import('../common/api.js').Api} api
-   * @param {string} city of the manager
+   * @param {import('../common/session.js').Session} session
    * @param {AbortSignal} signal
    * @returns {Promise<Answer>}
    */
-  async ask(api, city, signal) {
+  async ask({api, homeCity: city, today}, signal) {
     await pause(this.latest ? settleTime : 0);
 
     const preview = await this.#askWithAccounts(api, signal).catch(asFailure);
     if (!(preview instanceof Failure)) {
       if (preview.advice.some(({name, value}) => name === 'set' && value?.startsWith('event='))) {
-        this.events = (await api.get('/v1/events', {city, from: today(), limit: 1000}, signal)).events;
+        this.events = (await api.get('/v1/events', {city, from: today, limit: 1000}, signal)).events;
       }
       return {preview};
     }

@@ -41,9 +41,9 @@ export function keepLength(form, event) {
 /**
  * @param {Event} event
  * @param {import('./fields.js').Texts} texts
- * @param {string} endsFrom the earliest last day
+ * @param {import('./fields.js').Dates} dates
  */
-export function postponement(event, texts, endsFrom) {
+export function postponement(event, texts, dates) {
   const hasDate = isOwn(event.eventID);
   const fixed = html`
     <p class="small soft" data-key="fixed">
@@ -53,7 +53,7 @@ export function postponement(event, texts, endsFrom) {
 
   return html`
     ${!hasDate && fixed}
-    ${appointmentFields(texts, {hasDate, endsFrom, hasCloses: Boolean(event.closes)})}`;
+    ${appointmentFields(texts, {...dates, hasDate, hasCloses: Boolean(event.closes)})}`;
 }
 
 /**

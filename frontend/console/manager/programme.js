@@ -19,7 +19,10 @@ const restPerEvent = 1;
 /** @typedef {import('../common/api.js').Api} Api */
 /** @typedef {import('../common/types.js').Listed} Listed */
 /** @typedef {import('./pages.js').IndexedPage} Page */
-/** @typedef {{city: string, month: string, day: string, pages: number, q: string, isWhole: boolean}} Question */
+/**
+ * @typedef {{city: string, today: string, month: string, day: string, pages: number, q: string, isWhole: boolean}}
+ *   Question
+ */
 
 /** @typedef {{date: string, events: Listed[], hasMore: boolean}} Day */
 /**
@@ -93,7 +96,7 @@ export class ProgrammeReader {
  * @param {AbortSignal} signal
  * @returns {Promise<Reading>}
  */
-async function read(api, {city, month, day, pages, q, isWhole}, signal) {
+async function read(api, {city, today, month, day, pages, q, isWhole}, signal) {
   if (q) {
     /** @type {Page} */
     const page = await api.get('/v1/events', {city, q, from: `${month}-01`, limit: mostFound}, signal);
@@ -101,27 +104,26 @@ async function read(api, {city, month, day, pages, q, isWhole}, signal) {
   }
   if (day) {
     const {events, next, sequence} = await readEvents(api, {city, from: day, until: day}, signal, pages);
-    return {events: eventsOn(day, events), hasMore: Boolean(next), sequence};
+    return {events: eventsOn(day, events, today), hasMore: Boolean(next), sequence};
   }
   if (isWhole) {
     const [from, until] = [`${month}-01`, daysOf(month).at(-1)];
     const {events, next, sequence} = await readEvents(api, {city, from, until}, signal, mostPages);
-    const within = events.filter((event) => shownUntil(event) >= from);
+    const within = events.filter((event) => shownUntil(event, today) >= from);
     return {events: within, hasMore: Boolean(next), sequence};
   }
-  return readMonth(api, city, month, signal);
+  return readMonth(api, {city, today, month}, signal);
 }
 
 /**
  * readMonth returns the first mostInCell events of each day. It reads ever larger pages. When a day has more events
  * than it can show, it skips the rest by starting a new query at the next day.
  * @param {Api} api
- * @param {string} city
- * @param {string} month
+ * @param {Pick<Question, 'city' | 'today' | 'month'>} question
  * @param {AbortSignal} signal
  * @returns {Promise<Reading>}
  */
-async function readMonth(api, city, month, signal) {
+async function readMonth(api, {city, today, month}, signal) {
   const dates = daysOf(month);
   const until = dates.at(-1);
   /** @type {Day[]} */
@@ -131,7 +133,7 @@ async function readMonth(api, city, month, signal) {
   let run;
 
   for (const date of dates) {
-    run ??= new Run(api, {city, from: date, until});
+    run ??= new Run(api, {city, from: date, until}, today);
     while (!run.isPast(date) && run.on(date).length <= mostInCell) {
       sequence = Math.min(sequence, await run.readOn(signal));
     }
@@ -155,10 +157,12 @@ class Run {
   /**
    * @param {Api} api
    * @param {import('../common/browse.js').Query} query
+   * @param {string} today
    */
-  constructor(api, query) {
+  constructor(api, query, today) {
     this.api = api;
     this.query = query;
+    this.today = today;
   }
 
   /**
@@ -189,7 +193,7 @@ class Run {
 
   /** @param {string} date */
   on(date) {
-    return eventsOn(date, [...this.#events.values()]);
+    return eventsOn(date, [...this.#events.values()], this.today);
   }
 }
 
@@ -197,7 +201,8 @@ class Run {
  * eventsOn returns the events of a day.
  * @param {string} date
  * @param {Listed[]} events
+ * @param {string} today
  */
-function eventsOn(date, events) {
-  return events.filter((event) => event.date <= date && date <= shownUntil(event));
+function eventsOn(date, events, today) {
+  return events.filter((event) => event.date <= date && date <= shownUntil(event, today));
 }

@@ -100,7 +100,8 @@ export class Recent {
       lines.length === 0 ? html`<p class="soft">No recent changes.</p>` : html`
       <ol>${lines.map(({id, time, text, change}) => html`
         <li data-key="${id}"
-          >${change ? this.#textOf(change) : text} <time class="soft" datetime="${time}">${moment(time)}</time></li>`)}
+          >${change ? this.#textOf(change) : text} <time class="soft" datetime="${time}"
+          >${moment(time, this.panel.view.session.homeZone)}</time></li>`)}
       </ol>`;
 
     return html`

@@ -165,7 +165,8 @@ export class Reseating {
         return html`<p>This seat is not taken.</p>`;
       }
 
-      const claim = seat.expires ? `held until ${moment(seat.expires)}` : `ticket ${seat.ticket}`;
+      const {homeZone} = this.panel.view.session;
+      const claim = seat.expires ? `held until ${moment(seat.expires, homeZone)}` : `ticket ${seat.ticket}`;
       const facts = [claim, this.panel.partyOf(seat), seat.checkedIn && 'checked in'];
       const split = isSplit(this.occupancy.hall, party);
       return html`

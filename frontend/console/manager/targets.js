@@ -7,7 +7,7 @@ import {cityOf, isOwn} from '../common/ids.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
-import {keyOf, today} from '../common/words.js';
+import {keyOf} from '../common/words.js';
 
 /** othersShown is how many events with other titles are offered. The search finds the rest. */
 const othersShown = 50;
@@ -56,7 +56,8 @@ export class Targets {
   }
 
   #query() {
-    return {city: cityOf(this.panel.shown.eventID), from: today(), available: 'true'};
+    const {shown, view} = this.panel;
+    return {city: cityOf(shown.eventID), from: view.session.today, available: 'true'};
   }
 
   /**
@@ -67,7 +68,8 @@ export class Targets {
   async #load(q, signal) {
     const {shown, key, view} = this.panel;
     const repeats = await this.#repeats(signal);
-    const from = q ? today() : firstDayFrom(shown, today());
+    const {today} = view.session;
+    const from = q ? today : firstDayFrom(shown, today);
 
     /** @type {EventPage} */
     const page = await view.session.api.get('/v1/events', {...this.#query(), from, q, limit: othersShown}, signal);

@@ -117,7 +117,7 @@ export class Unsent {
     const isMissed = state === 'missed';
     const facts = isMissed ?
       ['Missed a waiting-list offer'] :
-      [subjects[kind] ?? 'Tickets', `${states[state] ?? state} since ${moment(since)}`];
+      [subjects[kind] ?? 'Tickets', `${states[state] ?? state} since ${moment(since, this.session.homeZone)}`];
     return [
       guestLine(this.session, customerID, facts),
       event && html`<p class="small"><bdi>${event}</bdi></p>`,

@@ -4,7 +4,7 @@
 import {asFailure} from '../common/failure.js';
 import {cityOf, shortEventID} from '../common/ids.js';
 import {pause} from '../common/time.js';
-import {defaultTypes, today} from '../common/words.js';
+import {defaultTypes} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
 
@@ -69,7 +69,7 @@ export class Sample {
     const {api} = this.session;
     for (const available of ['true', '']) {
       /** @type {{events: EventKey[]}} */
-      const {events} = await api.get('/v1/events', {available, limit: 20, from: today()});
+      const {events} = await api.get('/v1/events', {available, limit: 20, from: this.session.firstCurrentDay()});
       if (events.length > 0) {
         return events.map((event) => ({eventID: event.eventID, eventType: event.eventType}));
       }

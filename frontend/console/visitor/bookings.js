@@ -1,6 +1,5 @@
 // The bookings of a customer.
 
-import {isPast} from '../common/dates.js';
 import {isLinked} from './eventlink.js';
 import {groupBy} from '../common/groups.js';
 import {seatingOf} from '../common/hall.js';
@@ -33,8 +32,8 @@ export function bookingsOf(view) {
         <span class="soft">${schedule.value?.bookings.length}</span>
       </div>
       ${loaded(schedule, t('load.bookings'), ({bookings}) => {
-        const coming = bookings.filter((booking) => !isPast(booking));
-        const past = bookings.filter(isPast);
+        const coming = bookings.filter((booking) => !session.isPast(booking));
+        const past = bookings.filter((booking) => session.isPast(booking));
         const ticketed = coming.filter(({tickets}) => tickets);
         return html`
           ${ticketed.length > 1 && html`
@@ -68,7 +67,7 @@ function entry(view, booking) {
   const isGiven = view.giving && keyOf(view.giving) === key;
 
   return html`
-    <li class="ticket ${isPicked && 'picked'} ${isPast(booking) && 'past'}" data-key="${key}">
+    <li class="ticket ${isPicked && 'picked'} ${view.session.isPast(booking) && 'past'}" data-key="${key}">
       ${!isLinked(booking) && summary(view.session, booking)}
       ${seatLines(view, booking)}
       ${isGiven ? question(view, booking) : buttons(view, booking)}
@@ -127,7 +126,7 @@ function buttons(view, booking) {
   const changes = offered.map((name) => html`
     <button class="quiet" data-key="${name}" data-do="${name}" value="${key}" ${blockedIf(view.action.busy)}
       aria-label="${t(changeWords[name].label, {event: label})}">${t(changeWords[name].button)}</button>`);
-  const toCalendar = !isPast(booking) && html`
+  const toCalendar = !view.session.isPast(booking) && html`
     <button class="quiet" data-do="calendar" value="${key}" aria-label="${labelled(t('booking.toCalendar'), label)}"
       >${t('booking.toCalendar')}</button>`;
   const show = t('booking.show', {count: booking.tickets.length});

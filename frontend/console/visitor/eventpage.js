@@ -95,14 +95,14 @@ export class EventPage {
     const {view, session} = this;
     const times = timesOf(event) && html`<span class="times">${timesOf(event)}</span>`;
     const place = placeOf(session, event);
-    const sales = salesWindow(session.withClosing(event), session.api.clock.now());
+    const sales = salesWindow(session, event);
     // After a cancellation, or a booking of another event, the page has no seats that could show the outcome.
     const needsNoWords = isEvident && (view.action.state === 'sending' || this.#isInvolvedIn(event));
 
     return html`
       <header data-key="header">
         <h1 tabindex="-1"><bdi>${this.heading}</bdi></h1>
-        <p class="when"><b>${daysSpelledOut(event)}</b> ${times} ${pastTag(event)}</p>
+        <p class="when"><b>${daysSpelledOut(event)}</b> ${times} ${pastTag(session, event)}</p>
         ${place && html`<p>${place}</p>`}
         ${session.showsIDOf(event) && html`<p class="id">${event.eventID}</p>`}
       </header>

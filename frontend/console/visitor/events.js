@@ -6,11 +6,10 @@ import {kindOf, labelOf} from '../common/captions.js';
 import {choicesFor} from './choices.js';
 import {Chooser} from './chooser.js';
 import {Claims} from './claims.js';
-import {isPast} from '../common/dates.js';
 import {download} from '../common/download.js';
 import {bookingsHeading, isLinked, linkedEvent} from './eventlink.js';
 import {EventPage} from './eventpage.js';
-import {cityOf, customerPath} from '../common/ids.js';
+import {customerPath} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {resumeIntent, signInFirst} from './intent.js';
 import {invitationFor} from './invitation.js';
@@ -273,7 +272,7 @@ export class EventsView {
 
     const captioned = this.#captioned(event);
     const entry = this.listed(event) ?? await withRevision(session.api, event) ?? captioned;
-    const zone = session.zoneOf(cityOf(event.eventID));
+    const zone = session.zoneAt(event);
     const bookedFor = session.isStaff ? customer : session.ownName;
     const about = {customer, kind: kindOf(session, event), bookedFor, zone, now: session.api.clock.now()};
     const name = session.showsIDOf(entry) ? keyOf(event) : entry.title ?? session.typeLabel(event.eventType);
@@ -516,7 +515,7 @@ export class EventsView {
    */
   mayWaitFor(event) {
     const isOnSale = this.session.salesOf(event) === 'open'; // here, this applies to managers too
-    return isOnSale && !this.swapping && !isPast(event) && !this.forbidsHolding(event);
+    return isOnSale && !this.swapping && !this.session.isPast(event) && !this.forbidsHolding(event);
   }
 
   /**
@@ -525,7 +524,7 @@ export class EventsView {
    */
   mayAddTo(booked) {
     const event = this.listed(booked) ?? booked;
-    const isOnSale = this.salesOf(event) === 'open' && !isPast(event) && !this.needsShop(event);
+    const isOnSale = this.salesOf(event) === 'open' && !this.session.isPast(event) && !this.needsShop(event);
     return isOnSale && !this.swapping && !this.#isHeldApart(event) && this.order.roomFor(event) > 0;
   }
 

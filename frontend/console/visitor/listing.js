@@ -7,6 +7,7 @@ import {groupBy} from '../common/groups.js';
 import {focusOn} from '../common/input.js';
 import {rich, t} from '../common/language.js';
 import {Load} from '../common/load.js';
+import {todayIn} from '../common/localtime.js';
 import {changed, html} from '../common/markup.js';
 import {loaded, note} from '../common/parts.js';
 import {lastTouch} from '../common/polling.js';
@@ -14,7 +15,7 @@ import {row} from './row.js';
 import {hasPaused, searchIn} from '../common/search.js';
 import {freeIn} from '../common/seats.js';
 import {pause} from '../common/time.js';
-import {canHaveEvents, day, daysOf, monthName, monthOffset, slots, today} from '../common/words.js';
+import {canHaveEvents, day, daysOf, monthName, monthOffset, slots} from '../common/words.js';
 
 /** pageSize is how many events are shown, and asked for, at a time. */
 const pageSize = 100;
@@ -32,8 +33,6 @@ const typePause = 40;
 /** @typedef {import('../common/types.js').Listed} Listed */
 /** @typedef {(event: Listed) => import('./row.js').Extras} Extras */
 /** @typedef {Pick<Listing, 'filter' | 'search' | 'showsEarlierDays' | 'firstDay' | 'cursors'>} Position */
-
-const thisMonth = () => today().slice(0, 7);
 
 export class Listing {
   /** @type {Record<string, string>} */
@@ -55,8 +54,8 @@ export class Listing {
   /** skipsEnded is false once the user has turned back, perhaps to a page that has only events that have ended. */
   #skipsEnded = true;
 
-  /** @type {Load<true, {month: string, pastMonth?: string}>} An event's page doesn't need it. */
-  opening = new Load(() => !linkedEvent() || undefined, () => this.#findOpening());
+  /** @type {Load<string, {month: string, pastMonth?: string}>} An event's page doesn't need it. */
+  opening = new Load(() => linkedEvent() ? undefined : this.#today, (from, signal) => this.#findOpening(from, signal));
   /** @type {Load<Record<string, string>, EventPage>} */
   events = new Load(() => this.#query(), (query, signal) => this.#loadPage(query, signal));
   /** @type {Load<Record<string, string>, {month?: string}>} the next month with such events, if this one has none */
@@ -128,6 +127,19 @@ export class Listing {
     Object.assign(this, position);
   }
 
+  /**
+   * today is the day on which the programme begins. The time zones arrive with the first page of events, or beside it.
+   * Until then, the device's date is a guess that saves local visitors a request. If it was wrong, the list loads again.
+   * @returns {string}
+   */
+  get #today() {
+    return this.session.awaitsZones ? todayIn() : this.session.firstCurrentDay();
+  }
+
+  get #thisMonth() {
+    return this.#today.slice(0, 7);
+  }
+
   /** isOpenEnded reports whether the list continues after its first month. */
   get #isOpenEnded() {
     return Boolean(this.search) || !this.filter.month;
@@ -141,7 +153,7 @@ export class Listing {
 
   /** @returns {string} */
   get month() {
-    return this.filter.month || (this.opening.value?.month ?? thisMonth());
+    return this.filter.month || (this.opening.value?.month ?? this.#thisMonth);
   }
 
   /** @param {AbortSignal} signal */
@@ -168,7 +180,7 @@ export class Listing {
    * @param {EventPage} [page]
    */
   #inDays(page) {
-    const looksBack = this.showsEarlierDays || this.#from() < today();
+    const looksBack = this.showsEarlierDays || this.#from() < this.#today;
     return page?.events.filter((event) => looksBack || !this.session.hasEnded(event)) ?? [];
   }
 
@@ -235,18 +247,22 @@ export class Listing {
     return {events: []}; // a damaged link names no event, and the rules for IDs would not help its reader
   }
 
-  /** findOpening returns the month of the next event. If none is to come, it also finds a month that had one. */
-  async #findOpening() {
+  /**
+   * findOpening returns the month of the next event. If none is to come, it also finds a month that had one.
+   * @param {string} from
+   * @param {AbortSignal} signal
+   */
+  async #findOpening(from, signal) {
     // On a first visit, the same request also gets the page. That saves a round trip, and a request in a rush.
     const getsPage = this.#isUnfiltered && this.isShown();
-    const coming = await this.session.api.get('/v1/events', {from: today(), limit: getsPage ? pageSize : 1});
+    const coming = await this.session.api.get('/v1/events', {from, limit: getsPage ? pageSize : 1}, signal);
     this.#firstPage = getsPage ? coming : undefined;
     if (coming.events.length > 0) {
-      return {month: firstDayFrom(coming.events[0], today()).slice(0, 7)};
+      return {month: firstDayFrom(coming.events[0], from).slice(0, 7)};
     }
 
-    const past = await this.session.api.get('/v1/events', {limit: 1});
-    return {month: thisMonth(), pastMonth: past.events[0]?.date.slice(0, 7)};
+    const past = await this.session.api.get('/v1/events', {limit: 1}, signal);
+    return {month: this.#thisMonth, pastMonth: past.events[0]?.date.slice(0, 7)};
   }
 
   /** @returns {Record<string, string> | undefined} */
@@ -321,7 +337,7 @@ export class Listing {
 
   /** dates returns the days that are listed. */
   #dates() {
-    const from = this.month === thisMonth() && !this.showsEarlierDays ? today() : '';
+    const from = this.month === this.#thisMonth && !this.showsEarlierDays ? this.#today : '';
     return daysOf(this.month).filter((date) => date >= from);
   }
 
@@ -336,7 +352,7 @@ export class Listing {
   /** from returns the first day of the list. A search begins today, unless the user has been looking back. */
   #from() {
     const [first] = this.#dates();
-    return this.search ? [today(), first].sort()[0] : [first, this.firstDay].sort()[1];
+    return this.search ? [this.#today, first].sort()[0] : [first, this.firstDay].sort()[1];
   }
 
   /** daysBegun returns the days that begin on the page, with or without events. */
@@ -352,10 +368,10 @@ export class Listing {
 
   #question() {
     const near = Array.from({length: 19}, (_, index) => monthOffset(this.month, index - 6));
-    const months = [...new Set([...near, thisMonth()])].filter(canHaveEvents).sort();
+    const months = [...new Set([...near, this.#thisMonth])].filter(canHaveEvents).sort();
     const offered = this.session.types.filter(([eventType]) => this.#offersType(eventType));
     const types = [['', t('filter.allTypes')], ...offered.map(([name]) => [name, this.session.typePlural(name)])];
-    const hasEarlierDays = this.month === thisMonth() && !today().endsWith('-01') && !this.search;
+    const hasEarlierDays = this.month === this.#thisMonth && !this.#today.endsWith('-01') && !this.search;
     const spans = [['', t('filter.comingMonths')], ...months.map((month) => [month, monthName(month)])];
     const monthSelect = this.#select('month', t('filter.month'), spans);
     const cities = [['', t('filter.allCities')], ...Object.entries(this.session.cities)];
@@ -445,7 +461,8 @@ export class Listing {
   /** @param {EventPage} page */
   #found({events, next}) {
     const first = this.#from();
-    const since = t(first === today() ? 'search.fromToday' : 'search.fromMonth', {month: monthName(first.slice(0, 7))});
+    const month = monthName(first.slice(0, 7));
+    const since = t(first === this.#today ? 'search.fromToday' : 'search.fromMonth', {month});
     const some = next ? 'search.foundMore' : 'search.found';
     const onFirstPage = events.length === 0 ? 'search.foundNone' : some;
     const values = {count: events.length, page: this.cursors.length + 1, since};
@@ -461,7 +478,7 @@ export class Listing {
    * @param {Extras} extras
    */
   #day({date, all}, extras) {
-    const hasYear = this.search || (this.#isOpenEnded && date.slice(0, 4) !== today().slice(0, 4));
+    const hasYear = this.search || (this.#isOpenEnded && date.slice(0, 4) !== this.#today.slice(0, 4));
     return html`
       <section class="day" id="${date}" data-key="${date}">
         <h2>${day(date)}${hasYear && html` <span class="small soft">${date.slice(0, 4)}</span>`}</h2>

@@ -209,9 +209,10 @@ export class News {
     const needsTypes = hold && this.view.claims.types.areNeeded(hold);
     const book = hold && t(needsTypes ? 'event.chooseTypes' : 'notice.book', {count: hold.seats ?? 1});
     const tickets = notice.keepsTickets ? 'notice.ticketsKept' : 'notice.ticketsVoid';
+    const zone = this.session.zoneAt(event);
     const moments = isOffer(notice) && expires ?
-      rich('notice.deadline', {time: html`<time datetime="${expires}">${moment(expires)}</time>`}) :
-      html`<time class="small soft" datetime="${time}">${t('notice.posted', {time: moment(time)})}</time>`;
+      rich('notice.deadline', {time: html`<time datetime="${expires}">${moment(expires, zone)}</time>`}) :
+      html`<time class="small soft" datetime="${time}">${t('notice.posted', {time: moment(time, zone)})}</time>`;
 
     return html`
       <li data-key="${key}">

@@ -10,7 +10,7 @@ import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
 import {fits} from '../common/seats.js';
-import {keyOf, today} from '../common/words.js';
+import {keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Captioned} Captioned */
 /** @typedef {import('../common/types.js').Listed} Listed */
@@ -45,7 +45,8 @@ export class NextFree {
    */
   async #find({event, city}, signal) {
     const {view} = this;
-    const query = {eventType: event.eventType, city, from: firstDayFrom(event, today()), available: 'true'};
+    const from = firstDayFrom(event, view.session.firstCurrentDay());
+    const query = {eventType: event.eventType, city, from, available: 'true'};
     const isOpen = (/** @type {Listed} */ one) => {
       const isNew = keyOf(one) !== keyOf(event) && !view.bookingOf(one) && !view.claims.holdOn(one)?.orderID;
       return isNew && view.salesOf(one) === 'open' && fits(one, view.seatsWanted) && !view.needsShop(one);

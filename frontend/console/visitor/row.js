@@ -1,7 +1,7 @@
 // One event of the programme.
 
 import {about, caption, demand, isBilled, placeOf} from '../common/captions.js';
-import {hasSeveralDays, isPast, slotOf, timeOf, when} from '../common/dates.js';
+import {hasSeveralDays, slotOf, timeOf, when} from '../common/dates.js';
 import {linkTo} from '../common/keys.js';
 import {formatNumber, rich, t} from '../common/language.js';
 import {html} from '../common/markup.js';
@@ -21,7 +21,7 @@ import {keyOf, slots, timeOfDay} from '../common/words.js';
  * @param {Extras} extras
  */
 export function row(session, event, date, {button, standing, below}) {
-  const isOver = isPast(event) || session.hasEnded(event);
+  const isOver = session.isPast(event) || session.hasEnded(event);
   const days = (hasSeveralDays(event) || event.date !== date) && html`<b class="lasts">${when(event)}</b>`;
 
   return html`
@@ -29,7 +29,7 @@ export function row(session, event, date, {button, standing, below}) {
       data-key="${keyOf(event)}">
       ${isBilled(event) ? byTitle(session, event, days) : byType(session, event, days)}
       ${seatsLeft(event, standing)}
-      ${about(session.withClosing(event), session.api.clock.now())}
+      ${about(session, event)}
       ${button || html`<span></span>`}
     </div>
     ${below}`;
@@ -68,7 +68,7 @@ function byTitle(session, event, days) {
     <span class="hour"><b>${startTime && timeOfDay(startTime)}</b>${end}</span>
     <span class="what">
       <b class="named"><a href="${linkTo(event)}"><bdi>${title}</bdi></a></b>
-      <span class="soft">${placeOf(session, event)} ${pastTag(event)}</span>
+      <span class="soft">${placeOf(session, event)} ${pastTag(session, event)}</span>
       ${days}
     </span>`;
 }
@@ -87,7 +87,7 @@ function byType(session, event, days) {
     ${caption(event)}
     <span class="slot">${time && [slotIcon(slotOf(event)), time]}</span>
     <span class="what">
-      <span>${type}${!session.hasOneCity && `, ${session.cityName(event.city)}`} ${pastTag(event)}${days}</span>
+      <span>${type}${!session.hasOneCity && `, ${session.cityName(event.city)}`} ${pastTag(session, event)}${days}</span>
       <span class="id"><a href="${linkTo(event)}"
         >${session.showsIDOf(event) ? event.eventID : t('event.details')}</a></span>
     </span>`;

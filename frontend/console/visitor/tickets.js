@@ -1,6 +1,5 @@
 // Tickets to show at the door, on a phone or on paper.
 
-import {isPast} from '../common/dates.js';
 import {bookingsHeading, linkedEvent} from './eventlink.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {t} from '../common/language.js';
@@ -140,7 +139,7 @@ export class Tickets {
     };
 
     const bookings = this.areShown ? this.view.schedule.value?.bookings ?? [] : [];
-    return bookings.filter((booking) => events ? isWanted(booking) : !isPast(booking));
+    return bookings.filter((booking) => events ? isWanted(booking) : !this.view.session.isPast(booking));
   }
 
   /** @param {unknown} news stands below the heading */

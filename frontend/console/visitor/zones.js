@@ -1,7 +1,7 @@
 // Time zones for calendar files, from the browser's own knowledge of them.
 
 import {dayLength} from '../common/dates.js';
-import {offsetsOf} from '../common/showend.js';
+import {knownZone, offsetAt} from '../common/localtime.js';
 
 const minute = 60_000;
 
@@ -22,15 +22,15 @@ const lookBack = 400 * dayLength;
  * @returns {Shift[]}
  */
 export function shiftsOf(zone, from, until) {
-  const offsetAt = offsetsOf(zone);
-  if (!offsetAt) {
+  if (!knownZone(zone)) {
     return [];
   }
 
-  const past = shiftsBetween(offsetAt, from - lookBack, from).slice(-2);
+  const past = shiftsBetween(zone, from - lookBack, from).slice(-2);
   const isSummer = past.length === 2 && !isToSummer(past[0]) && isToSummer(past[1]);
-  const leadUp = isSummer ? past : [{time: from, before: offsetAt(from), after: offsetAt(from)}];
-  return [...leadUp, ...shiftsBetween(offsetAt, from, until)];
+  const offset = offsetAt(from, zone);
+  const leadUp = isSummer ? past : [{time: from, before: offset, after: offset}];
+  return [...leadUp, ...shiftsBetween(zone, from, until)];
 }
 
 /**
@@ -43,18 +43,18 @@ export function isToSummer({before, after}) {
 
 /**
  * shiftsBetween returns the changes of the offset in a period of whole days.
- * @param {(time: number) => number} offsetAt
+ * @param {string} zone
  * @param {number} from
  * @param {number} until
  */
-function shiftsBetween(offsetAt, from, until) {
+function shiftsBetween(zone, from, until) {
   /** @type {Shift[]} */
   const shifts = [];
-  let before = offsetAt(from);
+  let before = offsetAt(from, zone);
   for (let time = from; time < until; time += dayLength) {
-    const after = offsetAt(time + dayLength);
+    const after = offsetAt(time + dayLength, zone);
     if (after !== before) {
-      shifts.push({time: findShift(offsetAt, time), before, after});
+      shifts.push({time: findShift(zone, time), before, after});
     }
     before = after;
   }
@@ -63,13 +63,13 @@ function shiftsBetween(offsetAt, from, until) {
 
 /**
  * findShift returns the minute of a day in which the offset changes.
- * @param {(time: number) => number} offsetAt
+ * @param {string} zone
  * @param {number} start
  */
-function findShift(offsetAt, start) {
+function findShift(zone, start) {
   let last = start;
   for (let step = 1024 * minute; step >= minute; step /= 2) {
-    if (offsetAt(last + step) === offsetAt(start)) {
+    if (offsetAt(last + step, zone) === offsetAt(start, zone)) {
       last += step;
     }
   }
