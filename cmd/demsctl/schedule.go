@@ -120,6 +120,9 @@ func printCalendar(p *cli.Program, command *cobra.Command) error {
 		}
 
 		entry := calendar.Entry{Event: event, Caption: booking.Caption, Zone: catalogue.Zone(event.ID.City)}
+		if at := registry.Cities.Index(event.ID.City); at >= 0 {
+			entry.City = registry.Cities[at].Name
+		}
 		if entry.Revision, err = revisionOf(command.Context(), api, &entry, pagesCatchUp); err != nil {
 			return err
 		}

@@ -23,6 +23,7 @@ const localTime = "20060102T150405"
 type Entry struct {
 	Event dems.EventKey
 	dems.Caption
+	City     string // the name of the event's city
 	Zone     string // the time zone of the event's city, such as America/Toronto
 	Revision uint64 // the event's revision at which it had this Caption
 
@@ -35,7 +36,7 @@ type Entry struct {
 // An entry's UID depends only on the event and the customer, so a calendar application that reads a later file updates
 // the entry, even if its date has changed. Its SEQUENCE is the event's revision, which tells the application which file
 // is later. Times are local to the venue, with the zone if there is one. An event without a start time becomes an
-// all-day entry.
+// all-day entry. An event of one day with a start time but no end time becomes an entry without an end.
 func Write(w io.Writer, customer dems.UserID, entries []Entry, now time.Time) error {
 	var events []*ics.VEvent
 	zones := map[string]span{}
@@ -86,8 +87,8 @@ func newEvent(entry *Entry, customer dems.UserID, now time.Time) *ics.VEvent {
 	}
 	event.SetDescription(cmp.Or(entry.Description, fmt.Sprintf("%s, booked for %s.", subject, customer)))
 
-	if entry.Venue != "" {
-		event.SetLocation(entry.Venue)
+	if place := Place(entry.Venue, entry.City); place != "" {
+		event.SetLocation(place)
 	}
 	return event
 }
@@ -120,5 +121,10 @@ func setTimes(event *ics.VEvent, entry *Entry, when span) {
 	}
 
 	event.SetProperty(ics.ComponentPropertyDtStart, when.first.Format(localTime), zone...)
-	event.SetProperty(ics.ComponentPropertyDtEnd, when.last.Format(localTime), zone...)
+
+	// Without an end time, when.last is merely the midnight at which sales close. It is needed only to show more days.
+	hasSeveralDays := when.last.AddDate(0, 0, -1).After(when.first)
+	if entry.EndTime != 0 || hasSeveralDays {
+		event.SetProperty(ics.ComponentPropertyDtEnd, when.last.Format(localTime), zone...)
+	}
 }

@@ -27,7 +27,7 @@ var internalImports = map[string][]string{
 	"lineage":  {"cluster"},
 	"mail": {
 		".", "internal/calendar", "internal/contact", "internal/language", "internal/program",
-		"internal/qrpicture", "internal/spelling", "internal/stored", "internal/wait",
+		"internal/qrpicture", "internal/stored", "internal/wait",
 	},
 	"network":   {"internal/program/condition"},
 	"oracle":    {".", "internal/feature", "internal/seating"},

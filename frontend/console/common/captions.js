@@ -103,14 +103,19 @@ export function isBilled({eventID, title, startTime}) {
 
 /**
  * placeOf returns venue and city: Harbour Hall, Toronto. It doesn't repeat a city that is part of the venue's address.
- * @param {import('./session.js').Session} session
+ * The rule is that of Place in internal/calendar, which messages use.
+ * @param {Pick<import('./session.js').Session, 'cityName'>} session
  * @param {Captioned} event
+ * @param {(venue: string) => string} prepare returns the venue as it is to be shown
  */
-export function placeOf(session, {eventID, venue = ''}) {
-  const city = wordsIn(session.cityName(cityOf(eventID)));
-  const [name, ...address] = venue.split(/[,(]/).map(wordsIn);
-  const hasCity = name.endsWith(city) || address.some((part) => part.startsWith(city));
-  return hasCity ? isolated(venue) : session.withCity(isolated(venue), cityOf(eventID));
+export function placeOf(session, {eventID, venue = ''}, prepare = isolated) {
+  const city = session.cityName(cityOf(eventID));
+  const name = wordsIn(city);
+  const parts = venue.split(/[,(]/).map(wordsIn);
+  const hasCity = venue.endsWith(city) ||
+    [wordsIn(venue), ...parts].some((part) => part.endsWith(name)) ||
+    parts.slice(1).some((part) => part.startsWith(name));
+  return [prepare(venue), !hasCity && city].filter(Boolean).join(', ');
 }
 
 /**

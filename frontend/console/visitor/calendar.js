@@ -1,6 +1,6 @@
 // A booking as a file for calendars.
 
-import {dateOf, dayLength, localEndOf, timeOf} from '../common/dates.js';
+import {dateOf, dayLength, hasSeveralDays, localEndOf, timeOf} from '../common/dates.js';
 import {t} from '../common/language.js';
 import {sentences} from '../common/parts.js';
 import {isToSummer, shiftsOf} from './zones.js';
@@ -21,11 +21,12 @@ const maxSequence = 2 ** 31 - 1;
  * @param {string} about.customer
  * @param {string} about.kind stands in for a title
  * @param {string} about.bookedFor the name or ID that the reader knows the customer by, if any
+ * @param {string} [about.place]
  * @param {string} [about.zone]
  * @param {number} about.now
  */
-export function calendarEntry(booking, {customer, kind, bookedFor, zone, now}) {
-  const {eventType, eventID, title, venue, startTime} = booking;
+export function calendarEntry(booking, {customer, kind, bookedFor, place, zone, now}) {
+  const {eventType, eventID, title, startTime} = booking;
   const description = sentences(
     bookedFor ? t('calendar.bookedFor', {name: bookedFor}) : t('calendar.booked'),
     !startTime && timeOf(booking) && t('calendar.slot', {slot: timeOf(booking)}),
@@ -41,7 +42,7 @@ export function calendarEntry(booking, {customer, kind, bookedFor, zone, now}) {
     `SEQUENCE:${Math.min(booking.revision ?? 0, maxSequence)}`,
     ...timesOf(booking, zone),
     `SUMMARY:${calendarText(title ?? kind)}`,
-    ...(venue ? [`LOCATION:${calendarText(venue)}`] : []),
+    ...(place ? [`LOCATION:${calendarText(place)}`] : []),
     `DESCRIPTION:${calendarText(description)}`,
     'END:VEVENT',
     'END:VCALENDAR',
@@ -50,7 +51,8 @@ export function calendarEntry(booking, {customer, kind, bookedFor, zone, now}) {
 }
 
 /**
- * timesOf returns start and end as the clock at the venue shows them. An event without a start fills its days.
+ * timesOf returns start and end as the clock at the venue shows them. An event without a start fills its days. One
+ * without an end has none here either, unless it lasts several days.
  * @param {Captioned} event
  * @param {string} [zone] that of the city, if it has one
  */
@@ -63,7 +65,8 @@ function timesOf(event, zone) {
   }
 
   const inZone = zone ? `;TZID=${zone}` : '';
-  return [`DTSTART${inZone}:${compact(at(first, startTime))}`, `DTEND${inZone}:${end}`];
+  const hasEnd = event.endTime || hasSeveralDays(event);
+  return [`DTSTART${inZone}:${compact(at(first, startTime))}`, ...(hasEnd ? [`DTEND${inZone}:${end}`] : [])];
 }
 
 /**

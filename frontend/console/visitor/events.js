@@ -2,7 +2,7 @@
 
 import {bookingsOf} from './bookings.js';
 import {withRevision} from '../common/browse.js';
-import {kindOf, labelOf} from '../common/captions.js';
+import {kindOf, labelOf, placeOf} from '../common/captions.js';
 import {choicesFor} from './choices.js';
 import {Chooser} from './chooser.js';
 import {Claims} from './claims.js';
@@ -274,7 +274,8 @@ export class EventsView {
     const entry = this.listed(event) ?? await withRevision(session.api, event) ?? captioned;
     const zone = session.zoneAt(event);
     const bookedFor = session.isStaff ? customer : session.ownName;
-    const about = {customer, kind: kindOf(session, event), bookedFor, zone, now: session.api.clock.now()};
+    const place = placeOf(session, entry, (venue) => venue);
+    const about = {customer, kind: kindOf(session, event), bookedFor, place, zone, now: session.api.clock.now()};
     const name = session.showsIDOf(entry) ? keyOf(event) : entry.title ?? session.typeLabel(event.eventType);
     download(`${name.replace(/[^\p{L}\p{M}\p{N}:_.]+/gu, '-')}.ics`, calendar.calendarEntry(entry, about));
   }

@@ -1,5 +1,6 @@
 // One event of the programme.
 
+import {isolated} from '../common/bidi.js';
 import {about, caption, demand, isBilled, placeOf} from '../common/captions.js';
 import {hasSeveralDays, slotOf, timeOf, when} from '../common/dates.js';
 import {linkTo} from '../common/keys.js';
@@ -64,11 +65,12 @@ export function seatsLeft(event, standing) {
 function byTitle(session, event, days) {
   const {title, startTime, endTime} = event;
   const end = endTime && html` <span class="small soft">${t('time.to', {time: timeOfDay(endTime)})}</span>`;
+  const place = session.hasOneCity ? isolated(event.venue) : placeOf(session, event); // every row would have that city
   return html`
     <span class="hour"><b>${startTime && timeOfDay(startTime)}</b>${end}</span>
     <span class="what">
       <b class="named"><a href="${linkTo(event)}"><bdi>${title}</bdi></a></b>
-      <span class="soft">${placeOf(session, event)} ${pastTag(session, event)}</span>
+      <span class="soft">${place} ${pastTag(session, event)}</span>
       ${days}
     </span>`;
 }

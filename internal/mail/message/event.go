@@ -2,14 +2,12 @@ package message
 
 import (
 	"cmp"
-	"slices"
-	"strings"
 	"time"
 
 	"dems"
+	"dems/internal/calendar"
 	"dems/internal/mail/news"
 	"dems/internal/program/zone"
-	"dems/internal/spelling"
 )
 
 // Event is what messages say about an event.
@@ -106,22 +104,7 @@ func (e Event) daysAndTimes() (days, times wording) {
 	return days, entry("mail.time.range", "start", clock(s.start), "end", clock(s.end))
 }
 
-func (e Event) where() string {
-	if e.venueEndsWithCity() {
-		return oneLine(e.Venue)
-	}
-	return oneLine(join(", ", e.Venue, e.City))
-}
-
-// venueEndsWithCity reports whether the venue's last words are the city's name, whatever their case and accents.
-func (e Event) venueEndsWithCity() bool {
-	if strings.HasSuffix(e.Venue, e.City) { // some scripts have no spaces between words
-		return true
-	}
-	venue := spelling.FoldedWords(e.Venue)
-	city := spelling.FoldedWords(e.City)
-	return len(venue) >= len(city) && slices.Equal(venue[len(venue)-len(city):], city)
-}
+func (e Event) where() string { return calendar.Place(oneLine(e.Venue), oneLine(e.City)) }
 
 // changes says which details of an event have changed.
 type changes struct{ date, time, venue bool }

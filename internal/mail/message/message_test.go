@@ -203,22 +203,11 @@ func TestButtonLeadsToTheEventsPage(t *testing.T) {
 	}
 }
 
-func TestVenueDoesNotRepeatItsCity(t *testing.T) {
-	for _, test := range []struct{ venue, city, want string }{
-		{"Centre Phi", "Montreal", "Centre Phi, Montreal"},
-		{"Centre Phi, Montréal", "Montreal", "Centre Phi, Montréal"},
-		{"Centre Phi (MONTREAL)", "Montréal", "Centre Phi (MONTREAL)"},
-		{"Amphithéâtre, trois rivieres", "Trois-Rivières", "Amphithéâtre, trois rivieres"},
-		{"ホテル東京", "東京", "ホテル東京"},
-		{"The Sabbath", "Bath", "The Sabbath, Bath"},
-		{"Montreal Room", "Montreal", "Montreal Room, Montreal"},
-		{"", "Montreal", "Montreal"},
-		{"Centre Phi", "", "Centre Phi"},
-	} {
-		event := Event{Caption: dems.Caption{Venue: test.venue}, City: test.city}
-		if got := event.where(); got != test.want {
-			t.Errorf("%q in %q: got %q, want %q", test.venue, test.city, got, test.want)
-		}
+func TestCalendarFileHasTheMessagesPlace(t *testing.T) {
+	m := site.Tickets(header, Booked, []Booking{{Event: seminar, Tickets: tickets(1)}})
+	if !strings.Contains(m.Text, "Salle Émile-Nelligan, Montreal\n") ||
+		!strings.Contains(string(m.Calendar), `LOCATION:Salle Émile-Nelligan\, Montreal`) {
+		t.Errorf("want the venue and its city in both of\n%s\n%s", m.Text, m.Calendar)
 	}
 }
 

@@ -197,7 +197,7 @@ func (p *page) attachCalendar(events []Event) {
 		caption.Title = p.inline(event.title())
 		entries = append(entries, calendar.Entry{
 			Event: event.Key, Caption: caption, Description: p.lines(describeBooking(event, p.message.Name)),
-			Zone: event.Zone, Revision: event.Revision,
+			City: event.City, Zone: event.Zone, Revision: event.Revision,
 		})
 	}
 
