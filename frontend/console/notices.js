@@ -1,6 +1,7 @@
 // What a user has to know whatever view is shown: trouble with the servers, and a sign-in that ends soon.
 
-import {locale, t} from './common/language.js';
+import {moment} from './common/captions.js';
+import {t} from './common/language.js';
 import {Load} from './common/load.js';
 import {changed, html} from './common/markup.js';
 import {note} from './common/parts.js';
@@ -24,11 +25,11 @@ export class Notices {
 
   render() {
     const trouble = this.servers.value?.trouble;
-    const end = this.#endOfSignIn()?.toLocaleString(locale(), {dateStyle: 'full', timeStyle: 'short'});
+    const end = this.#endOfSignIn()?.toISOString();
     const advice = t(this.session.isAccount ? 'session.signInAgain' : 'session.askForLink');
     return html`
       ${trouble && note({key: 'trouble', title: trouble, text: '', refused: true})}
-      ${end && note({key: 'sign-in', title: t('session.expiresOn', {time: end}), text: advice})}`;
+      ${end && note({key: 'sign-in', title: t('session.expiresOn', {time: moment(end)}), text: advice})}`;
   }
 
   /** @returns {Date | undefined} when a sign-in ends that the user cannot renew, if that is within a week */

@@ -1,7 +1,7 @@
 // The details of an event in words: title, venue, times, sales window and counts.
 
 import {isolated} from './bidi.js';
-import {daysInFull, when} from './dates.js';
+import {daysInFull, hasSeveralDays, when} from './dates.js';
 import {cityOf, isOwn} from './ids.js';
 import {formatDate, t, zoneName} from './language.js';
 import {withLinks} from './links.js';
@@ -148,18 +148,23 @@ export function labelOf(session, event) {
 
 /**
  * timeAndPlace returns times and venue, as far as they are set: 19:00–21:00, Harbour Hall.
- * @param {Details} details
+ * @param {Captioned} event
  */
-export function timeAndPlace(details) {
-  return [timesOf(details), isolated(details.venue)].filter(Boolean).join(', ');
+export function timeAndPlace(event) {
+  return [timesOf(event), isolated(event.venue)].filter(Boolean).join(', ');
 }
 
 /**
- * timesOf returns the times, as far as they are set: 19:00–21:00.
- * @param {Details} details
+ * timesOf returns the times, as far as they are set: 19:00–21:00. An event of several days has them with its days
+ * instead, because they would read as its daily hours.
+ * @param {Captioned} event
  */
-export function timesOf({startTime, endTime}) {
-  const [start, end] = [startTime, endTime].map((time) => time && timeOfDay(time));
+export function timesOf(event) {
+  if (hasSeveralDays(event)) {
+    return '';
+  }
+
+  const [start, end] = [event.startTime, event.endTime].map((time) => time && timeOfDay(time));
   return start ? [start, end].filter(Boolean).join('–') : end && t('time.until', {time: end});
 }
 
@@ -173,13 +178,13 @@ export function appointment(event) {
 
 /**
  * caption shows the title, and times and venue below it.
- * @param {Details} details
+ * @param {Captioned} event
  */
-export function caption(details) {
-  const place = timeAndPlace(details);
-  return (details.title || place) && html`
+export function caption(event) {
+  const place = timeAndPlace(event);
+  return (event.title || place) && html`
     <p class="caption" data-key="caption">
-      ${details.title && html`<b class="named"><bdi>${details.title}</bdi></b>`}
+      ${event.title && html`<b class="named"><bdi>${event.title}</bdi></b>`}
       ${place && html`<span class="place">${place}</span>`}
     </p>`;
 }

@@ -123,7 +123,7 @@ export function timeOf({eventID, startTime}) {
 }
 
 /**
- * when returns the time of an event: Mon 10 May, morning; Mon 10 May, 19:30; Mon 10 May to Wed 12 May.
+ * when returns the time of an event: Mon 10 May, morning; Mon 10 May, 19:30; Mon 10 May, 18:00 to Wed 12 May, 12:00.
  * @param {Captioned} event
  */
 export function when(event) {
@@ -148,7 +148,7 @@ export function whenBeside(event, other) {
 }
 
 /**
- * daysInFull is whenInFull without the start time, for use where the caption shows that.
+ * daysInFull is whenInFull without what timesOf shows.
  * @param {Captioned} event
  */
 export function daysInFull(event) {
@@ -174,12 +174,28 @@ export function dayInFull(date) {
 /**
  * @param {Captioned} event
  * @param {(date: string) => string} name names a day
- * @param {string} time
+ * @param {string} time is shown if the event has only one day
  */
 function phrase(event, name, time) {
   const date = dateOf(event);
-  const start = [date && name(date), time].filter(Boolean).join(', ');
-  return hasSeveralDays(event) ? t('time.days', {first: start, last: name(lastDayOf(event))}) : start;
+  return hasSeveralDays(event) ? period(event, name) : [date && name(date), time].filter(Boolean).join(', ');
+}
+
+/**
+ * period returns the beginning and the end of an event of several days, each time with its day, as messages do.
+ * @param {Captioned} event
+ * @param {(date: string) => string} name names a day
+ */
+function period(event, name) {
+  const {startTime, endTime, endDate = ''} = event;
+  const at = (time = '') => time && t('time.at', {time: timeOfDay(time)});
+  const on = (/** @type {string} */ date, /** @type {string} */ time) => {
+    return time ? t('time.withDate', {date: name(date), time}) : name(date);
+  };
+
+  const slot = !startTime && timeOf(event);
+  const start = slot ? t('time.inSlot', {slot}) : at(startTime);
+  return t('time.days', {first: on(dateOf(event), start), last: on(endDate, at(endTime))});
 }
 
 /**

@@ -74,13 +74,17 @@ export function formatNumber(number) {
 }
 
 /**
+ * formatDate returns a day or a month. For a time of day, use timeOfDay.
  * @param {string | number} time
  * @param {Intl.DateTimeFormatOptions} style a constant, because its format is cached
  */
 export function formatDate(time, style) {
   const format = dateFormats.get(style) ?? new Intl.DateTimeFormat(locale(), style);
   dateFormats.set(style, format);
-  return format.format(new Date(time));
+
+  // Intl has no ordinal numbers, but French writes 1er.
+  const isFirst = (/** @type {Intl.DateTimeFormatPart} */ {type, value}) => type === 'day' && value === '1';
+  return format.formatToParts(new Date(time)).map((part) => isFirst(part) ? t('time.firstOfMonth') : part.value).join('');
 }
 
 /**

@@ -11,7 +11,6 @@ export const slots = ['morning', 'afternoon', 'evening'];
 
 const dayStyle = {weekday: 'short', day: 'numeric', month: 'short', timeZone: 'UTC'};
 const monthStyle = {month: 'long', year: 'numeric', timeZone: 'UTC'};
-const timeStyle = {timeStyle: 'short', timeZone: 'UTC'};
 const listFormat = new Intl.ListFormat('en-GB');
 
 export {eventOf, keyOf} from './keys.js'; // <dems-hall> needs nothing else from here
@@ -24,9 +23,15 @@ export const count = (number, word) => `${number.toLocaleString('en')} ${word}${
 export const list = (words) => listFormat.format(words); // n1, n2 and n3
 export const clock = (time) => new Date(time).toTimeString().slice(0, 8); // 14:05:00, where the page is looked at
 
-/** timeOfDay returns a time such as 19:30 as the language writes it. Words such as "evening" stay as they are. */
+/** timeOfDay returns a time such as 19:30 as messages write it. Words such as "evening" stay as they are. */
 export function timeOfDay(time) {
-  return /^\d\d:\d\d$/.test(time) ? formatDate(`2000-01-01T${time}Z`, timeStyle) : time;
+  const [, tens, ones, minute] = /^(\d)(\d):(\d\d)$/.exec(time) ?? [];
+  if (!minute) {
+    return time;
+  }
+
+  const hour = tens === '0' ? t('time.hourBeforeTen', {hour: ones}) : tens + ones;
+  return t(minute === '00' ? 'time.onTheHour' : 'time.ofDay', {hour, minute});
 }
 
 /** monthOffset returns the month that many months later. */

@@ -1,7 +1,7 @@
 // The events of one day in the door's city, a page at a time.
 
 import {appointment, headingOf, timeAndPlace} from '../common/captions.js';
-import {dayInFull, firstDayFrom, timeOf} from '../common/dates.js';
+import {dayInFull, firstDayFrom, hasSeveralDays, timeOf} from '../common/dates.js';
 import {holdsTicketCode} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
@@ -144,11 +144,12 @@ export class Picker {
   }
 
   /**
-   * timeAndPlace includes the date if the event began on an earlier day, so that its times aren't taken for this day's.
+   * timeAndPlace includes the date if the event is on other days too, so that its times aren't taken for this day's.
    * @param {Listed} event
    */
   #timeAndPlace(event) {
-    return event.date < this.date ? appointment(event) : timeAndPlace({...event, startTime: timeOf(event)});
+    const hasOtherDays = event.date < this.date || hasSeveralDays(event);
+    return hasOtherDays ? appointment(event) : timeAndPlace({...event, startTime: timeOf(event)});
   }
 }
 

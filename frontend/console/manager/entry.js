@@ -1,7 +1,7 @@
 // An event as a button in the month, the day and the results of a search. Its fill is the seats that are booked.
 
 import {demand, timesOf, titleOf} from '../common/captions.js';
-import {lastDayOf, shownUntil, startOf, timeOf, when} from '../common/dates.js';
+import {hasSeveralDays, lastDayOf, shownUntil, startOf, timeOf, when} from '../common/dates.js';
 import {html} from '../common/markup.js';
 import {day, keyOf} from '../common/words.js';
 
@@ -38,7 +38,8 @@ export function entry(event, {session, chosen, hidesVenue}) {
   const type = session.typeLabel(event.eventType);
   const more = demand(event);
   const label = [title, type, when(event), venue, `${booked} of ${capacity} booked`, more].filter(Boolean).join(', ');
-  const time = timesOf(event) || timeOf(event);
+  const time = !hasSeveralDays(event) && (timesOf(event) || timeOf(event));
+  const days = hasSeveralDays(event) ? when(event) : `${day(event.date)} to ${day(lastDayOf(event))}`;
 
   return html`
     <button data-key="${key}" data-do="choose" value="${key}" class="entry ${!available && 'full'}"
@@ -46,7 +47,7 @@ export function entry(event, {session, chosen, hidesVenue}) {
       <progress max="${capacity}" value="${booked}" aria-hidden="true"></progress>
       <b dir="auto" title="${title}">${title || type}</b>
       ${venue && !hidesVenue && html`<small class="venue" dir="auto" title="${venue}">${venue}</small>`}
-      ${shownUntil(event, session.today) > event.date && html`<small>${day(event.date)} to ${day(lastDayOf(event))}</small>`}
+      ${shownUntil(event, session.today) > event.date && html`<small>${days}</small>`}
       ${time && html`<span>${time}</span>`}
       <span class="taken">${booked.toLocaleString('en')}/<wbr>${capacity.toLocaleString('en')}</span>
       ${more && html`<small>${more}</small>`}

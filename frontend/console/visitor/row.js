@@ -63,7 +63,8 @@ export function seatsLeft(event, standing) {
  * @param {unknown} days
  */
 function byTitle(session, event, days) {
-  const {title, startTime, endTime} = event;
+  const {title} = event;
+  const {startTime = '', endTime = ''} = hasSeveralDays(event) ? {} : event; // days has those times
   const end = endTime && html` <span class="small soft">${t('time.to', {time: timeOfDay(endTime)})}</span>`;
   const place = session.hasOneCity ? isolated(event.venue) : placeOf(session, event); // every row would have that city
   return html`
@@ -83,7 +84,7 @@ function byTitle(session, event, days) {
 function byType(session, event, days) {
   const label = session.typeLabel(event.eventType);
   const type = event.title ? label : html`<b>${label}</b>`;
-  const time = timeOf(event);
+  const time = !hasSeveralDays(event) && timeOf(event); // otherwise, days has it
 
   return html`
     ${caption(event)}

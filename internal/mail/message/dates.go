@@ -62,7 +62,7 @@ func midnightOf(day dems.Date) time.Time {
 
 func dayOfMonth(moment time.Time) wording {
 	if moment.Day() == 1 { // French writes 1er
-		return entry("mail.date.firstOfMonth")
+		return entry("time.firstOfMonth")
 	}
 	return verbatim(strconv.Itoa(moment.Day()))
 }
@@ -72,13 +72,13 @@ func clock(timeOfDay dems.TimeOfDay) wording {
 	hour, minute := timeOfDay.Clock()
 	hourText := verbatim(strconv.Itoa(hour))
 	if hour < 10 {
-		hourText = entry("mail.clock.hourBeforeTen", "hour", hour)
+		hourText = entry("time.hourBeforeTen", "hour", hour)
 	}
 
 	if minute == 0 {
-		return entry("mail.clock.onTheHour", "hour", hourText)
+		return entry("time.onTheHour", "hour", hourText)
 	}
-	return entry("mail.clock.time", "hour", hourText, "minute", fmt.Sprintf("%02d", minute))
+	return entry("time.ofDay", "hour", hourText, "minute", fmt.Sprintf("%02d", minute))
 }
 
 // at returns timeOfDay as it follows a date, or nil if it is zero.
@@ -86,7 +86,7 @@ func at(timeOfDay dems.TimeOfDay) wording {
 	if timeOfDay == 0 {
 		return nil
 	}
-	return entry("mail.time.at", "time", clock(timeOfDay))
+	return entry("time.at", "time", clock(timeOfDay))
 }
 
 // dateAndTime joins date and times, either of which can be nil.
@@ -97,5 +97,5 @@ func dateAndTime(date, times wording) wording {
 	case times == nil:
 		return date
 	}
-	return entry("mail.when.dateAndTime", "date", date, "time", times)
+	return entry("time.withDate", "date", date, "time", times)
 }

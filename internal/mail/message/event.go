@@ -83,13 +83,13 @@ func (e Event) daysAndTimes() (days, times wording) {
 	s := e.schedule()
 	start := at(s.start)
 	if slot := e.slot(); slot != nil {
-		start = entry("mail.time.slot", "slot", slot)
+		start = entry("time.inSlot", "slot", slot)
 	}
 
 	if s.lastDay != s.firstDay {
 		first := dateAndTime(longDate(s.firstDay), start)
 		last := dateAndTime(longDate(s.lastDay), at(s.end))
-		return entry("mail.when.severalDays", "first", first, "last", last), nil
+		return entry("time.days", "first", first, "last", last), nil
 	}
 
 	if date := longDate(s.firstDay); date != nil {
