@@ -9,7 +9,8 @@
 // console.js, who.js (signing in) and link.js (sign-in links) form the frame around the views. console.js creates a
 // Session and its views for each user. It loads staff.js, and with it the directories manager, door and operator, only
 // when they are needed. loadaccount.js does the same with account.js, which has the forms for guests who sign in by
-// email, and calendar files. languages.js chooses the language. visitor.css, staff.css and element.css list the style sheets.
+// email, and calendar files. languages.js chooses the language, and address.js repairs damaged links. visitor.css,
+// staff.css and element.css list the style sheets.
 //
 // # Conventions
 //

@@ -1,5 +1,6 @@
 // The frame of the console: which view is shown, and to whom.
 
+import {repairAddress} from './address.js';
 import {Credentials, bearer, signOuts} from './common/credentials.js';
 import {linkedEvent} from './visitor/eventlink.js';
 import {EventsView} from './visitor/events.js';
@@ -28,6 +29,7 @@ const main = /** @type {HTMLElement} */ (document.getElementById('main'));
 /** hasOfflineDoor reports whether the door works on this device even if the server doesn't confirm the user. */
 const hasOfflineDoor = () => Boolean(device.get(doorsKey));
 
+repairAddress();
 if (isLeavingForLanguage()) {
   await new Promise(() => {}); // the next page needs the address as it is, with any token in it
 }
@@ -119,6 +121,7 @@ class Frame {
   /** draw shows the view that the address names, if the user may see it. */
   draw() {
     this.#addStaffViews();
+    repairAddress();
     takeEmailLink();
     offered = takeToken() ?? offered;
     const name = offered ? 'who' : this.#route();

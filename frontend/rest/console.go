@@ -31,7 +31,6 @@ func (c *consoleFiles) routes() []route {
 		{method: http.MethodGet, path: "/console/{file}", may: everybody, console: true, serve: c.serve},
 		{method: http.MethodGet, path: "/console/{folder}/{file}", may: everybody, console: true, serve: c.serve},
 		{method: http.MethodGet, path: "/embed/hall.js", may: everybody, console: true, serve: c.serveEmbedded},
-		{method: http.MethodGet, path: "/%23{fragment:sign-in.+}", may: everybody, console: true, serve: redirectEscapedLink},
 	}
 }
 

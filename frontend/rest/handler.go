@@ -48,6 +48,8 @@ type Handler struct {
 	cutOffs   condition.Condition // see logCutOff
 	stop      context.CancelFunc  // tells streams and imports that the server is shutting down
 
+	damagedLink *route // is not among routes, because router can't find it
+
 	// These see every request.
 	arrivals      *arrivals
 	origins       *originPolicy
@@ -180,6 +182,8 @@ func assemble(c Cluster, config Config) *Handler {
 func NewHandler(cluster Cluster, config Config) *Handler {
 	h := assemble(cluster, config.withDefaults())
 	h.unmatched = h.trouble.failures.Route("an unknown route")
+	h.damagedLink = damagedLinkRoute()
+	h.damagedLink.failures = h.unmatched
 	for _, r := range append(h.routeTable(), h.console.routes()...) {
 		if r.drill && !h.config.EnableFaults {
 			continue
@@ -318,6 +322,11 @@ func (h *Handler) findRoute(x *exchange) error {
 			match.Vars[name], _ = url.PathUnescape(value) // net/http has validated the escapes
 		}
 		h.recent.keep(x)
+		return nil
+	}
+
+	if isDamagedLink(x.request) {
+		x.route = h.damagedLink
 		return nil
 	}
 

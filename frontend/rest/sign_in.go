@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"strings"
 	"time"
 
@@ -269,15 +268,4 @@ func askGuest(x *exchange, code dems.Code, proof signin.Proof, accounts []accoun
 	err := x.encode(body)
 	x.header.Set("Content-Type", "application/problem+json")
 	return err
-}
-
-// redirectEscapedLink repairs a sign-in link whose # a mail program has replaced with %23.
-func redirectEscapedLink(_ context.Context, x *exchange) error {
-	secret, isSignIn := strings.CutPrefix(x.variables["fragment"], signin.LinkPrefix)
-	if !isSignIn {
-		return &dems.Error{Code: dems.NotFound}
-	}
-	x.header.Set("Location", "./#"+signin.LinkPrefix+url.PathEscape(secret)) // relative, because a proxy may add a prefix
-	x.status = http.StatusSeeOther
-	return nil
 }

@@ -123,7 +123,16 @@ func blankWindow(t *testing.T, browser context.Context, hosts []string) *window 
 	}
 	t.Cleanup(w.close)
 	w.addScript(quickPolls)
+	w.setZone("UTC")
 	return w
+}
+
+// setZone puts the window's device into a time zone.
+func (w *window) setZone(name string) {
+	w.t.Helper()
+	if _, err := chromedp.Call(w.page, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: name}); err != nil {
+		w.t.Fatal(err)
+	}
 }
 
 // quickPolls is a script that makes the console poll faster, unless a test sets window.keepsPace. It defines pollNow.

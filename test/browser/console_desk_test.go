@@ -141,9 +141,14 @@ func testPageDeskRules(t *testing.T, p *consoleProxy) {
 		}
 	}
 
-	// An event without an end time ends at midnight.
-	if got, want := awaitCalendarEnd(w), "DTEND:20330601T000000"; got != want {
-		t.Errorf("the calendar file of an event without an end time has %q, want %q", got, want)
+	for details, want := range map[string]string{
+		`startTime: '09:00'`:                        "",
+		`startTime: '09:00', endDate: '2033-05-31'`: "",
+		`startTime: '09:00', endDate: '2033-06-01'`: "DTEND:20330602T000000",
+	} {
+		if got := awaitCalendarEnd(w, details); got != want {
+			t.Errorf("the calendar file of an event with %s has %q, want %q", details, got, want)
+		}
 	}
 
 	compareEndRules(t, w, "TOR:gala")
@@ -191,9 +196,9 @@ func observancesIn(file string) (found []string) {
 	return found
 }
 
-// awaitCalendarEnd returns the DTEND line of an event that starts on 31 May 2033 and has no end time, or "".
-func awaitCalendarEnd(w *window) string {
-	w.runScript(`window.calendarText = '', calendarEntry({eventID: 'TORE310533', startTime: '19:00'},
+// awaitCalendarEnd returns the DTEND line of an event that starts on 31 May 2033 and has details, or "".
+func awaitCalendarEnd(w *window, details string) string {
+	w.runScript(`window.calendarText = '', calendarEntry({eventID: 'TORE310533', ` + details + `},
 	  {customer: 'TORC0001', kind: 'Play', now: 0}).text().then((text) => window.calendarText = text)`)
 	w.waitUntil(`window.calendarText !== ''`)
 	return evaluate[string](w, `window.calendarText.match(/DTEND.*/)?.[0] ?? ''`)

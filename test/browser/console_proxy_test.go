@@ -33,10 +33,10 @@ const retryPeriod = 10 * time.Minute
 
 const consoleSources = "../../frontend/console"
 
-// pageClock is a script that sets a page's clock to noon on Sunday 15 May 2033. JavaScript counts months from 0. The
-// variable ahead is the offset from the real time, in milliseconds.
+// pageClock is a script that sets a page's clock to noon UTC on Sunday 15 May 2033, when the day before is over
+// everywhere. JavaScript counts months from 0. The variable ahead is the offset from the real time, in milliseconds.
 const pageClock = `
-  var ahead = new Date(2033, 4, 15, 12) - Date.now();
+  var ahead = Date.UTC(2033, 4, 15, 12) - Date.now();
   Date = class extends Date {
     constructor(...given) { super(...(given.length ? given : [Date.now()])); }
     static now() { return super.now() + ahead; }
@@ -386,6 +386,9 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"printed guest list", testPagePrintsGuestList},
 		{"remembered ticket types", testPageRemembersTypes},
 		{"evening", testPageInTheEvening},
+		{"tonight from abroad", testPageFromAbroad},
+		{"staff abroad", testPageOfStaffAbroad},
+		{"places and links", testPagePlacesAndLinks},
 		{"element after the show", testElementAfterTheShow},
 		{"waiting customer", testCustomerWaitsCheaply},
 		{"idle customer", testIdleCustomerGetsOffer},

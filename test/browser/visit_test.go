@@ -94,7 +94,7 @@ func recordVisit(p *consoleProxy, ticket string) (r visit.Recording) {
 	for _, put := range visit.Programme(time.Date(2033, 5, 15, 0, 0, 0, 0, time.UTC)) {
 		p.mustSend(visit.Manager, http.MethodPut, put.Path, put.Body)
 	}
-	p.putEvent(sale, eventFields{"opens": time.Date(2033, 5, 15, 12, 1, 27, 0, time.Local).Format(time.RFC3339)}) // 87 s into the visit
+	p.putEvent(sale, eventFields{"opens": time.Date(2033, 5, 15, 12, 1, 27, 0, time.UTC).Format(time.RFC3339)}) // 87 s into the visit
 
 	w := p.openWithAveragePauses(visitor)
 	w.has(visit.Events, eventRow)

@@ -6,11 +6,12 @@ export function keyOf(event) {
 }
 
 /**
- * linkTo returns the fragment of the address of an event's page.
+ * linkTo returns the fragment of the address of an event's page. It escapes punctuation at the end of the ID, which
+ * mail programs would take for that of a sentence.
  * @param {Record<string, any>} event
  */
 export function linkTo(event) {
-  return `#events/${keyOf(event)}`;
+  return `#events/${keyOf(event)}`.replace(/[._-]$/, (mark) => `%${mark.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
 /**

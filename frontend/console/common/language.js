@@ -84,7 +84,8 @@ export function formatDate(time, style) {
 
   // Intl has no ordinal numbers, but French writes 1er.
   const isFirst = (/** @type {Intl.DateTimeFormatPart} */ {type, value}) => type === 'day' && value === '1';
-  return format.formatToParts(new Date(time)).map((part) => isFirst(part) ? t('time.firstOfMonth') : part.value).join('');
+  const parts = format.formatToParts(new Date(time));
+  return parts.map((part) => isFirst(part) ? t('time.firstOfMonth') : part.value).join('');
 }
 
 /**

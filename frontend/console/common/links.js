@@ -2,8 +2,17 @@
 
 import {html} from './markup.js';
 
-/** address leaves out the punctuation of the sentence around it. Only https can become a link, so no script can. */
-const address = /(https:\/\/[^\s<>"]*[^\s<>".,;:!?)])/;
+/**
+ * candidate matches an address, perhaps with some of the sentence around it. It stops at quotation marks, dashes, emoji
+ * and East Asian punctuation, which need no space before them. Only https can become a link, so no script can.
+ */
+const candidate = /https:\/\/[^\s<>"`«»‹›“”„—…、。，；：！？（）「」『』【】\p{Extended_Pictographic}]+/iu;
+
+/** sentenceEnd matches what follows an address far more often than it ends one. */
+const sentenceEnd = /[.,;:!?'‘’*–([{\p{Cf}]+$/u;
+
+/** @type {Record<string, string | undefined>} */
+const closingBrackets = {'(': ')', '[': ']', '{': '}'};
 
 /**
  * hostOf returns the site to which link really leads, or nothing if it is malformed.
@@ -19,7 +28,7 @@ export function hostOf(link) {
 
 /** @param {string} text */
 export function firstLinkIn(text) {
-  return text.split(address).find(isLink);
+  return partsOf(text).find(isLink);
 }
 
 /**
@@ -27,7 +36,7 @@ export function firstLinkIn(text) {
  * @param {string} text
  */
 export function withLinks(text) {
-  return text.split(address).map((part, index) => {
+  return partsOf(text).map((part, index) => {
     return isLink(part, index) ?
       html`<a href="${part}" target="_blank" rel="noopener">${part.slice('https://'.length)}</a>` :
       part;
@@ -35,7 +44,38 @@ export function withLinks(text) {
 }
 
 /**
- * isLink reports whether a part of a text that was split at its addresses is a usable one.
+ * partsOf splits text at its addresses, which get the odd indexes.
+ * @param {string} text
+ * @returns {string[]}
+ */
+function partsOf(text) {
+  const found = candidate.exec(text);
+  if (!found) {
+    return [text];
+  }
+
+  const address = beforeStrayBracket(found[0]).replace(sentenceEnd, '');
+  return [text.slice(0, found.index), address, ...partsOf(text.slice(found.index + address.length))];
+}
+
+/**
+ * beforeStrayBracket cuts text where it closes a bracket of the sentence. It keeps a pair, as in /wiki/Hamlet_(opera).
+ * @param {string} text
+ */
+function beforeStrayBracket(text) {
+  const expected = [];
+  for (const {0: bracket, index} of text.matchAll(/[()[\]{}]/g)) {
+    if (closingBrackets[bracket]) {
+      expected.push(closingBrackets[bracket]);
+    } else if (expected.pop() !== bracket) {
+      return text.slice(0, index);
+    }
+  }
+  return text;
+}
+
+/**
+ * isLink reports whether one of the results of partsOf is a usable address.
  * @param {string} part
  * @param {number} index
  */

@@ -20,7 +20,8 @@ function formatFor(timeZone) {
   if (!formats.has(timeZone)) {
     try {
       formats.set(timeZone, new Intl.DateTimeFormat('en-US', {
-        timeZone, hourCycle: 'h23', year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: 'numeric',
+        timeZone, hourCycle: 'h23',
+        year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: 'numeric',
       }));
     } catch {
       formats.set(timeZone, undefined);

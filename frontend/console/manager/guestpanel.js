@@ -299,7 +299,7 @@ export class GuestPanel {
       const seats = [aSeat(item.seats), session.halls.labelOf(item, item.category)].filter(Boolean).join(', ');
       return html`<p class="small">${labelOf(session, item)}: ${seats}</p>`;
     });
-    const until = order.expires && moment(order.expires, session.homeZone);
+    const until = order.expires && moment(order.expires, this.view.session.homeZone);
     return html`
       <li data-key="${order.orderID}">
         <p><b>${order.orderID}</b> ${until && html`<span>held until ${until}</span>`}</p>

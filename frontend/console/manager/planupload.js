@@ -29,8 +29,7 @@ export class PlanUpload {
   /** @type {Load<(string | number)[], Answer>} */
   answer = new Load(() => this.file && [this.#uploads, this.file.query()], async (_, signal) => {
     const file = /** @type {ImportFile} */ (this.file);
-    const {api, homeCity} = this.panel.view.session;
-    const answer = await file.ask(api, homeCity, signal);
+    const answer = await file.ask(this.panel.view.session, signal);
     if (answer.preview) {
       file.note(answer.preview);
     }

@@ -5,9 +5,9 @@ import {keyOf} from '../common/words.js';
 /** bookingsHeading selects what gets the focus after a change to the customer's seats, on either kind of page. */
 export const bookingsHeading = '.event h1, .bookings h2';
 
-/** linkedEvent returns the event that the page's address names. A mail program may have escaped its colon. */
+/** linkedEvent returns the event that the page's address names. It is the reverse of linkTo. */
 export function linkedEvent() {
-  const [view, eventType, eventID] = location.hash.replace(/%3A/gi, ':').split('/');
+  const [view, eventType, eventID] = location.hash.replace(/%(2E|2D|5F)$/, decodeURIComponent).split('/');
   return view === '#events' && eventID ? {eventType, eventID} : undefined;
 }
 

@@ -57,7 +57,7 @@ export class EventPage {
 
   /** share hands the page's address to another app, or to the clipboard. */
   async #share() {
-    const address = location.href;
+    const address = plainAddress();
     try {
       if (navigator.share) {
         await navigator.share({url: address});
@@ -119,7 +119,7 @@ export class EventPage {
       <footer data-key="footer">
         <p class="row sharing">
           <button class="quiet" data-do="share">${t('event.share')}</button>
-          <span role="status">${this.#shared.address === location.href && this.#shared.outcome}</span>
+          <span role="status">${this.#shared.address === plainAddress() && this.#shared.outcome}</span>
         </p>
         ${invitation}
       </footer>`;
@@ -178,4 +178,9 @@ export class EventPage {
         ${!view.chooser.event && choicesFor(view, listed)}
       </div>`;
   }
+}
+
+/** plainAddress returns the page's address without its query, which can have a newsletter's tracking parameters. */
+function plainAddress() {
+  return location.origin + location.pathname + location.hash;
 }

@@ -1,10 +1,11 @@
 // The programme: the coming events or those of a month, as customers search them, a page at a time.
 
 import {firstDayFrom, slotOf} from '../common/dates.js';
-import {isLinked, linkedEvent} from './eventlink.js';
+import {linkedEvent} from './eventlink.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {groupBy} from '../common/groups.js';
 import {focusOn} from '../common/input.js';
+import {keyOf, linkTo} from '../common/keys.js';
 import {rich, t} from '../common/language.js';
 import {Load} from '../common/load.js';
 import {todayIn} from '../common/localtime.js';
@@ -129,7 +130,8 @@ export class Listing {
 
   /**
    * today is the day on which the programme begins. The time zones arrive with the first page of events, or beside it.
-   * Until then, the device's date is a guess that saves local visitors a request. If it was wrong, the list loads again.
+   * Until then, the device's date is a guess that saves local visitors a request. If it was wrong, the list is read
+   * again.
    * @returns {string}
    */
   get #today() {
@@ -215,7 +217,7 @@ export class Listing {
    */
   async #loadPage(query, signal) {
     if (query.eventID) {
-      return this.#loadOne(query, signal);
+      return this.#loadLinked(query, signal);
     }
 
     const isUnfiltered = this.#isUnfiltered;
@@ -232,6 +234,25 @@ export class Listing {
   }
 
   /**
+   * loadLinked returns the event of a link. Punctuation at its end can be part of the ID, or of the sentence around it.
+   * @param {Record<string, string>} event
+   * @param {AbortSignal} signal
+   */
+  async #loadLinked({eventType, eventID}, signal) {
+    const readings = new Set([eventID, eventID.replace(/[:._-]$/, ''), eventID.replace(/[:._-]+$/, '')]);
+    for (const reading of readings) {
+      const page = await this.#loadOne({eventType, eventID: reading}, signal);
+      if (page.events.length > 0) {
+        if (reading !== eventID && linkedEvent()?.eventID === eventID) { // the user may have left meanwhile
+          history.replaceState(history.state, '', linkTo(page.events[0]));
+        }
+        return page;
+      }
+    }
+    return {events: []};
+  }
+
+  /**
    * @param {Record<string, string>} event
    * @param {AbortSignal} signal
    */
@@ -239,7 +260,8 @@ export class Listing {
     /** @type {EventPage | Failure} */
     const page = await this.session.api.get('/v1/events', {eventType, eventID}, signal).catch(asFailure);
     if (!(page instanceof Failure)) {
-      return {events: page.events.filter(isLinked)};
+      const key = keyOf({eventType, eventID}).toLowerCase();
+      return {events: page.events.filter((event) => keyOf(event).toLowerCase() === key)};
     }
     if (page.status !== 400) {
       throw page;

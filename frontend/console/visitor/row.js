@@ -85,12 +85,13 @@ function byType(session, event, days) {
   const label = session.typeLabel(event.eventType);
   const type = event.title ? label : html`<b>${label}</b>`;
   const time = !hasSeveralDays(event) && timeOf(event); // otherwise, days has it
+  const city = !session.hasOneCity && `, ${session.cityName(event.city)}`;
 
   return html`
     ${caption(event)}
     <span class="slot">${time && [slotIcon(slotOf(event)), time]}</span>
     <span class="what">
-      <span>${type}${!session.hasOneCity && `, ${session.cityName(event.city)}`} ${pastTag(session, event)}${days}</span>
+      <span>${type}${city} ${pastTag(session, event)}${days}</span>
       <span class="id"><a href="${linkTo(event)}"
         >${session.showsIDOf(event) ? event.eventID : t('event.details')}</a></span>
     </span>`;

@@ -9,7 +9,9 @@ package message
 
 import (
 	"cmp"
+	"fmt"
 	"net/url"
+	"strings"
 	"time"
 
 	"dems"
@@ -150,7 +152,14 @@ func (s Site) Announcement(header Header, event Event, subject, text string) *Me
 	return p.finish(heading, event)
 }
 
-// linkTo returns the address of event's page, which the console also gives to visitors who share it.
-func (s Site) linkTo(event Event) string { return s.linkToEvents() + "/" + event.Key.String() }
+// linkTo returns the address of event's page, which the console also gives to visitors who share it. It escapes
+// punctuation at the end of the ID, which mail programs would take for that of a sentence.
+func (s Site) linkTo(event Event) string {
+	link := s.linkToEvents() + "/" + event.Key.String()
+	if last := len(link) - 1; strings.ContainsAny(link[last:], "._-") {
+		return fmt.Sprintf("%s%%%X", link[:last], link[last])
+	}
+	return link
+}
 
 func (s Site) linkToEvents() string { return s.URL + "/#events" }

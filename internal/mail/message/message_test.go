@@ -193,6 +193,7 @@ func TestButtonLeadsToTheEventsPage(t *testing.T) {
 		"changed":               {site.Changed(header, booking, dems.Caption{}), seminarLink},
 		"cancelled":             {site.Cancelled(header, []Cancellation{{Event: seminar}}), seminarLink},
 		"wait ended":            {site.WaitEnded(header, seminar), seminarLink},
+		"ID with a full stop":   {site.WaitEnded(header, eventFor("seminar/MTL:jr.", dems.Details{})), listLink + "/seminar/MTL:jr%2E"},
 		"several events":        {site.Tickets(header, Booked, []Booking{booking, booking}), listLink},
 		"removed":               {site.Removed(header, gone), listLink},
 		"cancelled and removed": {site.Cancelled(header, []Cancellation{{Event: gone}}), listLink},
