@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"dems/frontend/rest"
+	"dems/test/internal/harness"
 	"dems/test/testmail"
 )
 
@@ -38,6 +40,8 @@ func TestEventPage(t *testing.T) {
 		"3) third\n4. fourth\n-5 degrees, see javascript:alert(1) or http://example.org"))
 
 	t.Run("stranger", func(t *testing.T) { testEventPageOfStranger(s.in(t)) })
+	t.Run("damaged links", func(t *testing.T) { testDamagedLinks(s.in(t)) })
+	t.Run("festival in French", func(t *testing.T) { testFestivalOnPhone(s.in(t)) })
 	t.Run("returning guest", func(t *testing.T) { testEventPageComesFirst(s.in(t)) })
 	t.Run("link in another browser", func(t *testing.T) { testLinkSaysWhatIsLeft(s.in(t)) })
 	t.Run("switch", func(t *testing.T) { testSwitchInMidBooking(s.in(t)) })
@@ -68,6 +72,91 @@ func testEventPageOfStranger(s guestSite) {
 	for _, damaged := range []string{"seminar/TOR:sk", "seminar/TO", "semi%20nar/TOR:sky"} {
 		w.reopen(s.url + "/#events/" + damaged)
 		w.showsIn("h1", "Event not found")
+	}
+}
+
+func testDamagedLinks(s guestSite) {
+	s.manage(http.MethodPut, "/v1/events/seminar/TOR:jr.", `{"title":"Junior","date":"2093-06-13","capacity":9}`)
+	const (
+		sky    = "#events/seminar/TOR:sky"
+		junior = "#events/seminar/TOR:jr%2E"
+	)
+
+	w := s.openPhone(s.url + "/")
+	for damaged, want := range map[string]string{
+		"?utm_source=news" + sky:                             sky,
+		sky + "?utm_source=news&utm_medium=email":            sky,
+		sky + "&fbclid=1#top":                                sky,
+		"%23events/seminar/TOR:sky?utm_source=news":          sky,
+		"%2523events%252Fseminar%252FTOR%253Asky":            sky,
+		"?utm_source=news%23events%2Fseminar%2FTOR%3Asky":    sky,
+		"/" + sky + "/":                                      sky,
+		sky + "...":                                          sky,
+		sky + ").":                                           sky,
+		sky + "%C2%A0%C2%BB":                                 sky,
+		"#/Events/Seminar/TOR:s%E2%80%8Bky%20and%20more%E2%": sky,
+		"#events/seminar/TOR:jr..":                           junior,
+		junior:                                               junior,
+	} {
+		s.t.Log("opening", damaged)
+		w.reopen(s.url + "/" + damaged)
+		w.has(1, ".event [data-do=book]")
+		w.waitUntil(fmt.Sprintf(`location.hash.toLowerCase() === %q`, strings.ToLower(want)))
+	}
+
+	w.reopen(s.url + "/?utm_source=news" + sky)
+	w.runScript(`navigator.share = async ({url}) => window.shared = url`)
+	w.clickOn("[data-do=share]")
+	w.waitUntil(fmt.Sprintf(`window.shared === %q`, s.url+"/"+sky))
+}
+
+// testFestivalOnPhone books the one seat that a guest may have at an event of three days, on a small phone.
+func testFestivalOnPhone(s guestSite) {
+	s.manage(http.MethodPut, "/v1/events/seminar/TOR:festival", `{"title":"Festival des lanternes","date":"2094-07-01","startTime":"18:00",
+		"endDate":"2094-07-03","endTime":"09:30","venue":"Grande salle","capacity":9,"ticketTypes":["Adulte","Enfant"]}`)
+	const (
+		when  = "du jeudi 1er juillet 2094 à 18 h au samedi 3 juillet 2094 à 9 h 30"
+		place = "Grande salle, Toronto"
+	)
+	says := func(text, part string) bool { // whatever the kinds of spaces, and the case
+		return strings.Contains(strings.ToLower(strings.Join(strings.Fields(text), " ")), strings.ToLower(part))
+	}
+
+	w := s.signInAs("lea")
+	w.reopen(s.url + "/?lang=fr#events/seminar/TOR:festival")
+	w.clickOn(".event [data-do=book]")
+	if header := evaluate[string](w, `document.querySelector('.event header').innerText`); !says(header, when+" "+place) {
+		s.t.Errorf("the page says %q, want %q and %q", header, when, place)
+	}
+
+	for _, step := range []struct{ more, want string }{{"Enfant", "0,1"}, {"Adulte", "1,0"}, {"Enfant", "0,1"}} {
+		w.clickOn("[data-type=" + step.more + "] + button")
+		w.waitUntil(fmt.Sprintf(`[...document.querySelectorAll('.quantity input')].map(({value}) => value).join() === %q`, step.want))
+	}
+	w.auditGuestScreen("festival-choice")
+
+	w.do(chromedp.EmulateViewport(phoneWidth, 600))
+	w.clickOn(".chooser .main")
+	w.showsIn(ticketCard, "Enfant")
+	w.has(1, ticketCard+" .qr")
+	for _, selector := range []string{".passes h1", ".passes .note[role=status]", ticketCard + " .qr"} {
+		w.hasOnScreen(selector)
+	}
+	w.savePicture("festival-booked")
+	w.auditGuestScreen("festival-ticket")
+
+	harness.Eventually(s.t, windowDeadline, "an email with the page's words", func() error {
+		if !slices.ContainsFunc(s.delivered(), func(m testmail.Message) bool { return says(m.Text, when) && says(m.Text, place) }) {
+			return errors.New("none has them")
+		}
+		return nil
+	})
+
+	w.clickOn("[data-do=programme]")
+	w.captureDownloads()
+	w.clickOn("[data-do=calendar]")
+	if file := w.nextDownload(); !strings.Contains(file, `LOCATION:Grande salle\, Toronto`) {
+		s.t.Errorf("the calendar file lacks the city:\n%s", file)
 	}
 }
 

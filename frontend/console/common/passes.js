@@ -102,12 +102,12 @@ export class Passes {
           <p class="claim">${[share, this.session.halls.labelOf(booking, category)].filter(Boolean).join(', ')}</p>
           ${entered && html`<p class="claim">${t('ticket.checkedIn', {time: entered})}</p>`}
           <p class="id">${numbers.filter(Boolean).join(', ')}</p>
-          ${this.buttons?.(booking, ticket)}
         </div>
         <div class="stub">
           ${rows ? picture(rows, ticket) : html`<p class="blank soft">${substitute}</p>`}
           <code>${code.match(/.{6}$|.{1,5}/g)?.map((group) => html`<span>${group}</span>`)}</code>
         </div>
+        ${this.buttons?.(booking, ticket)}
       </li>`;
   }
 }

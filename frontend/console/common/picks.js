@@ -43,7 +43,7 @@ export class Picks {
     this.map = new HallMap(() => this.occupancy.hall, (place) => this.#toggle(place));
     this.map.formatNumber = formatNumber;
     this.types = new TicketTypes(() => buyer.event()?.ticketTypes);
-    this.quantities = new Quantities(this.types.offered);
+    this.quantities = new Quantities(this.types.offered, buyer.most);
 
     /** @type {import('./types.js').Handlers} */
     this.handlers = {

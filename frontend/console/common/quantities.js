@@ -17,14 +17,21 @@ import {labelled} from './words.js';
 /** mostSeats is the cluster's limit for one order. */
 export const mostSeats = 100;
 
-/** Quantities has a number for each ticket type in each category. A number changes only through its own field. */
+/**
+ * Quantities has a number for each ticket type in each category. A number changes only through its own field, unless
+ * only one seat can be had. The fields are then a choice of its type.
+ */
 export class Quantities {
   /** @type {Map<string, Kind & {text: string}>} by keyOf */
   #entered = new Map();
 
-  /** @param {() => string[] | undefined} offered returns the ticket types of the event */
-  constructor(offered) {
+  /**
+   * @param {() => string[] | undefined} offered returns the ticket types of the event
+   * @param {() => number} most returns how many seats can be had
+   */
+  constructor(offered, most = () => mostSeats) {
     this.offered = () => offered() ?? [];
+    this.most = most;
   }
 
   /**
@@ -52,11 +59,19 @@ export class Quantities {
   /** @param {HTMLInputElement | HTMLButtonElement} control a field, or one of its two buttons */
   change(control) {
     const field = /** @type {HTMLInputElement} */ (control.closest('.quantity')?.querySelector('input'));
-    const kind = {category: field.dataset.category ?? '', type: field.dataset.type || null};
+    const kind = kindOf(field);
     if (control !== field) {
       field.value = String(Math.min(Math.max(this.#seatsOf(kind) + Number(control.value), 0), mostSeats));
     }
     this.#set(kind, field.value);
+
+    if (this.most() === 1 && this.#seatsOf(kind) > 0) {
+      const fields = field.closest('.quantities')?.querySelectorAll('input') ?? [];
+      for (const other of [...fields].filter((one) => one !== field)) {
+        other.value = '0'; // after an edit, a field ignores its value attribute
+        this.#set(kindOf(other), other.value);
+      }
+    }
   }
 
   /**
@@ -124,6 +139,7 @@ export class Quantities {
   render({id, category = '', name = '', remark = '', takesFocus = false, handler = 'quantity'}) {
     const kinds = this.#kindsIn(category);
     const hasTypes = kinds.some(({type}) => type);
+    const mostInField = this.most() === 1 ? 1 : mostSeats; // a higher limit is explained when the sum exceeds it
     const small = remark && html` <span class="small soft">${remark}</span>`;
 
     const rows = kinds.map((kind, index) => {
@@ -136,7 +152,7 @@ export class Quantities {
       const step = (/** @type {number} */ by, /** @type {string} */ sign, /** @type {string} */ words) => html`
         <button type="button" tabindex="-1" data-do="${handler}" value="${by}"
           aria-label="${labelled(words, fullName)}"
-          ${blockedIf(seats + by < 0 || seats + by > mostSeats)}>${sign}</button>`;
+          ${blockedIf(by < 0 ? seats === 0 : seats >= mostInField)}>${sign}</button>`;
       return html`
         <p class="quantity" data-key="${keyOf(kind)}">
           <label for="${fieldID}"><bdi>${label}</bdi>${!hasTypes && small}</label>
@@ -154,6 +170,14 @@ export class Quantities {
         ${rows}
       </div>`;
   }
+}
+
+/**
+ * @param {HTMLInputElement} field
+ * @returns {Kind}
+ */
+function kindOf({dataset}) {
+  return {category: dataset.category ?? '', type: dataset.type || null};
 }
 
 /** @param {Kind} kind */

@@ -445,7 +445,11 @@ export class EventsView {
         this.tickets.passes.supplied = qrCodes ?? [];
         this.dropIntentions();
         await (takesSeats ? this.updates.afterNewSeats({order, booking}, listedBefore) : this.updates.afterRequest());
-        const text = path === 'waits' ? t('wait.joined', {what, position: wait.position}) : withStop(what);
+
+        // The tickets below this note name the event. A late result can appear on any page, so it names it itself.
+        const isBooked = path === 'bookings' || (method === 'PUT' && order && !order.expires);
+        const deed = isBooked && this.session.isAccount && !this.action.isLate ? t('booking.confirmed') : what;
+        const text = path === 'waits' ? t('wait.joined', {what, position: wait.position}) : withStop(deed);
         return steps.report?.() ?? {title: t('outcome.done'), text};
       },
     });

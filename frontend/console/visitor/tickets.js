@@ -120,7 +120,6 @@ export class Tickets {
     const {session, action} = this.view;
     if (session.isAccount && action.state === 'done' && this.view.bookingOf(event)) {
       this.open([keyOf(event)]);
-      document.querySelector('.pass')?.scrollIntoView({block: 'nearest'}); // on a phone, the QR code is further down
     }
   }
 
@@ -169,10 +168,10 @@ export class Tickets {
     }
 
     return html`
+      ${this.passes.render(this.view.customer)}
       <p class="advice">
         ${t('ticket.advice', {count: number})}
         <span class="soft">${t('ticket.private')}</span>
-      </p>
-      ${this.passes.render(this.view.customer)}`;
+      </p>`;
   }
 }
