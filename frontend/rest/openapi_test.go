@@ -182,6 +182,9 @@ func checkDocumented(t *testing.T, h *Handler, c call, response *http.Response, 
 	x := &exchange{request: c.request()}
 	x.header = http.Header{}
 	if h.findRoute(x) == nil { // no error, so x.route is set
+		if x.route.console {
+			return // it is for people, so the document leaves it out
+		}
 		described = dig(document(), "paths", x.route.path, strings.ToLower(x.route.method), "responses", strconv.Itoa(response.StatusCode))
 	} else if response.StatusCode == http.StatusMethodNotAllowed {
 		described = dig(document(), "components", "responses", "MethodNotAllowed")

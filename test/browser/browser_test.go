@@ -429,3 +429,10 @@ func (w *window) resize(width int64, scheme string) {
 		w.t.Fatal(err)
 	}
 }
+
+// aroundToday returns the dates of an event that a door lists by the real clock, whatever its city's time zone, and even if
+// midnight passes.
+func aroundToday() (yesterday, tomorrow string) {
+	now := time.Now().UTC()
+	return now.AddDate(0, 0, -1).Format(time.DateOnly), now.AddDate(0, 0, 1).Format(time.DateOnly)
+}

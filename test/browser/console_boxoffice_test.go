@@ -292,7 +292,7 @@ func testPageCalendarFile(t *testing.T, p *consoleProxy) {
 		ics.ComponentPropertyUniqueId: "seminar-TORM200533-TORC0001@dems",
 		ics.ComponentPropertySequence: "2", // the event's revision: it was added, and changed once
 		ics.ComponentPropertySummary:  title,
-		ics.ComponentPropertyLocation: "Hall 1, East",
+		ics.ComponentPropertyLocation: "Hall 1, East, Toronto",
 		ics.ComponentPropertyDtStart:  "20330520T220000",
 		ics.ComponentPropertyDtEnd:    "20330521T013000",
 	} {

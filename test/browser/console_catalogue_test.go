@@ -98,7 +98,7 @@ func testPageCustomerWithCustomID(t *testing.T, p *consoleProxy) {
 	p.putEvent(festival, eventFields{"date": "2033-11-05", "endDate": "2033-11-07", "startTime": "18:00", "endTime": "12:00"})
 	p.mustSend("TORM0002", http.MethodPut, "/v1/types/play", `{"label":"Drama"}`)
 	w.shows("Your event has a new time.\nFringe Festival, Toronto. " +
-		"Now: Sat 5 Nov 2033 to Mon 7 Nov 2033, 18:00–12:00. Previously: Fri 29 Apr 2033 to Tue 17 May 2033.")
+		"Now: Sat 5 Nov 2033, 18:00 to Mon 7 Nov 2033, 12:00. Previously: Fri 29 Apr 2033 to Tue 17 May 2033.")
 	w.shows("Drama")
 	w.has(1, customerNotice)
 	w.auditLayouts("theatre-news", "body")

@@ -106,7 +106,7 @@ func managerPostpones(p *consoleProxy, w *window, event string) {
 	w.press("Save the new date")
 	w.shows("Waiting for confirmation.")
 	p.on("PUT", passOn)
-	w.shows("It is now on Thu 30 Jun 2033 to Fri 1 Jul 2033, 15:00, Studio.")
+	w.shows("It is now on Thu 30 Jun 2033, 15:00 to Fri 1 Jul 2033, Studio.")
 	w.shows("Toronto, June 2033")
 	w.waitUntil(`document.activeElement.dataset.do === 'postpone'`)
 	p.expectEvent(event, `"booked":1`, `"date":"2033-06-30"`, `"endDate":"2033-07-01"`)

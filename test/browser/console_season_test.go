@@ -38,6 +38,7 @@ Breakfast,Games,2033-05-21,,08:00,09:00,5
 	w.waitUntil(`[...document.querySelectorAll('.timetable h3')].map((heading) => heading.innerText).join() ===
 	  'Started earlier,All day,08:00'`)
 	w.shows("Fri 20 May to Sat 21 May")
+	w.shows("Fri 23:00 until Sat 01:00")
 
 	w.pressNamed("Door")
 	w.fill("#door-day", "2033-05-21")

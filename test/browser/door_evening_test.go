@@ -234,9 +234,8 @@ func TestEveningWithoutNetwork(t *testing.T) {
 	harness.MustSucceed(t, err)
 	shortToken := e.sign("TORD:gate-2", time.Second) // it has expired when phase 3 needs it
 	e.MustSend(http.MethodPut, "/v1/settings", map[string]any{"offlineDoors": true})
-	now := time.Now()
-	today, tomorrow := now.Format(time.DateOnly), now.AddDate(0, 0, 1).Format(time.DateOnly) // the doors may open after midnight
-	e.send(http.MethodPut, "/v1/events/"+doorTonight, fmt.Sprintf(`{"capacity":1000,"date":%q,"endDate":%q}`, today, tomorrow), new(any))
+	yesterday, tomorrow := aroundToday()
+	e.send(http.MethodPut, "/v1/events/"+doorTonight, fmt.Sprintf(`{"capacity":1000,"date":%q,"endDate":%q}`, yesterday, tomorrow), new(any))
 	for range doors * perPhase * len(phases) {
 		e.sell()
 	}

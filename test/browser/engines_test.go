@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"dems/frontend/rest"
 	"dems/test/internal/harness"
@@ -83,10 +82,8 @@ func TestOtherEngines(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := startConsoleProxy(t, t.Context(), rest.Config{})
 			p.stageHall(wideHall()[:11]) // only the stalls, so there is one category
-			// These pages have the real clock. The event lasts three days, so the door lists it even if midnight
-			// passes.
-			day := func(offset int) string { return time.Now().AddDate(0, 0, offset).Format(time.DateOnly) }
-			p.putEvent(concert, eventFields{"plan": "TOR:main", "date": day(-1), "endDate": day(1), "seatsPerCustomer": 30})
+			yesterday, tomorrow := aroundToday() // these pages have the real clock
+			p.putEvent(concert, eventFields{"plan": "TOR:main", "date": yesterday, "endDate": tomorrow, "seatsPerCustomer": 30})
 
 			e := engine{t, start(t)}
 			e.switchVersion(startConsoleProxy(t, t.Context(), rest.Config{}))

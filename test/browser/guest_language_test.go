@@ -127,7 +127,7 @@ type journey struct {
 func TestGuestReadsOneLanguage(t *testing.T) {
 	t.Parallel()
 	const (
-		frenchDates = "lun mar mer jeu ven sam dim lu ma me je ve sa di vendredi samedi dimanche lundi h " +
+		frenchDates = "lun mar mer jeu ven sam dim lu ma me je ve sa di vendredi samedi dimanche lundi h hne hae " +
 			"janv févr mars avr mai juin juill août sept oct nov déc janvier février avril juillet septembre octobre novembre décembre"
 		englishDates = "mon tue wed thu fri sat sun mo tu we th fr sa su friday saturday sunday monday " +
 			"jan feb mar apr may jun jul aug sept oct nov dec january february march april june july august september october " +

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -83,9 +82,9 @@ func TestFamilyOnPhone(t *testing.T) {
 		"DEMSD_CITY=TOR=Toronto", "DEMSD_ZONE=America/Toronto")
 
 	putAsManager(t, c.URL+"/v1/plans/TOR:theatre", theatre())
+	yesterday, tomorrow := aroundToday()
 	putAsManager(t, c.URL+"/v1/events/"+play, fmt.Sprintf(`{"title":"Peter Pan","date":%q,"endDate":%q,"plan":"TOR:theatre",
-		"seatsPerCustomer":6,"paid":true,"ticketTypes":["Adult","Child"]}`,
-		time.Now().Format(time.DateOnly), time.Now().AddDate(0, 0, 1).Format(time.DateOnly)))
+		"seatsPerCustomer":6,"paid":true,"ticketTypes":["Adult","Child"]}`, yesterday, tomorrow))
 	startShop(t, address, nil, "-endpoint", c.URL, "-event", play)
 
 	w := blankWindow(t, browser, []string{origin, c.URL})

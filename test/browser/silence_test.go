@@ -92,9 +92,8 @@ func startSite(t *testing.T) *site {
 	}
 	names.Set(siteDomain, siteAddresses...)
 
-	today := time.Now() // the event lasts two days, because the door may open after midnight
-	s.Demsctl("--user", "TORM0001", "event", "add", doorTonight, "--capacity", "1000",
-		"--date", today.Format(time.DateOnly), "--end-date", today.AddDate(0, 0, 1).Format(time.DateOnly))
+	yesterday, tomorrow := aroundToday()
+	s.Demsctl("--user", "TORM0001", "event", "add", doorTonight, "--capacity", "1000", "--date", yesterday, "--end-date", tomorrow)
 	shop, _ := dems.ParseUserID("TORS:web")
 	var err error
 	s.shop, err = client.New(client.Config{

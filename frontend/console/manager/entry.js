@@ -38,8 +38,7 @@ export function entry(event, {session, chosen, hidesVenue}) {
   const type = session.typeLabel(event.eventType);
   const more = demand(event);
   const label = [title, type, when(event), venue, `${booked} of ${capacity} booked`, more].filter(Boolean).join(', ');
-  const time = !hasSeveralDays(event) && (timesOf(event) || timeOf(event));
-  const days = hasSeveralDays(event) ? when(event) : `${day(event.date)} to ${day(lastDayOf(event))}`;
+  const time = hasSeveralDays(event) ? timesWithDays(event) : timesOf(event) || timeOf(event);
 
   return html`
     <button data-key="${key}" data-do="choose" value="${key}" class="entry ${!available && 'full'}"
@@ -47,9 +46,20 @@ export function entry(event, {session, chosen, hidesVenue}) {
       <progress max="${capacity}" value="${booked}" aria-hidden="true"></progress>
       <b dir="auto" title="${title}">${title || type}</b>
       ${venue && !hidesVenue && html`<small class="venue" dir="auto" title="${venue}">${venue}</small>`}
-      ${shownUntil(event, session.today) > event.date && html`<small>${days}</small>`}
+      ${shownUntil(event, session.today) > event.date && html`<small>${day(event.date)} to ${day(lastDayOf(event))}</small>`}
       ${time && html`<span>${time}</span>`}
       <span class="taken">${booked.toLocaleString('en')}/<wbr>${capacity.toLocaleString('en')}</span>
       ${more && html`<small>${more}</small>`}
     </button>`;
+}
+
+/**
+ * timesWithDays returns the times of an event of several days, as far as they are set: Fri 18:00 until Sun 12:00.
+ * @param {Listed} event
+ */
+function timesWithDays(event) {
+  const {date, endDate, endTime} = event;
+  const start = timeOf(event) && `${day(date).slice(0, 3)} ${timeOf(event)}`;
+  const end = endTime && `until ${day(endDate).slice(0, 3)} ${endTime}`;
+  return [start, end].filter(Boolean).join(' ');
 }
