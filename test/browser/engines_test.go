@@ -81,7 +81,7 @@ func TestOtherEngines(t *testing.T) {
 	for name, start := range map[string]func(*testing.T) webDriver{"Firefox": startFirefox, "WebKit": startWebKit} {
 		t.Run(name, func(t *testing.T) {
 			p := startConsoleProxy(t, t.Context(), rest.Config{})
-			p.stageHall(wideHall()[:11]) // only the stalls, so there is one category
+			p.stageHall(wideHall()[:11])         // only the stalls, so there is one category
 			yesterday, tomorrow := aroundToday() // these pages have the real clock
 			p.putEvent(concert, eventFields{"plan": "TOR:main", "date": yesterday, "endDate": tomorrow, "seatsPerCustomer": 30})
 

@@ -38,6 +38,7 @@ export function entry(event, {session, chosen, hidesVenue}) {
   const type = session.typeLabel(event.eventType);
   const more = demand(event);
   const label = [title, type, when(event), venue, `${booked} of ${capacity} booked`, more].filter(Boolean).join(', ');
+  const isOnSeveralDays = shownUntil(event, session.today) > event.date;
   const time = hasSeveralDays(event) ? timesWithDays(event) : timesOf(event) || timeOf(event);
 
   return html`
@@ -46,7 +47,7 @@ export function entry(event, {session, chosen, hidesVenue}) {
       <progress max="${capacity}" value="${booked}" aria-hidden="true"></progress>
       <b dir="auto" title="${title}">${title || type}</b>
       ${venue && !hidesVenue && html`<small class="venue" dir="auto" title="${venue}">${venue}</small>`}
-      ${shownUntil(event, session.today) > event.date && html`<small>${day(event.date)} to ${day(lastDayOf(event))}</small>`}
+      ${isOnSeveralDays && html`<small>${day(event.date)} to ${day(lastDayOf(event))}</small>`}
       ${time && html`<span>${time}</span>`}
       <span class="taken">${booked.toLocaleString('en')}/<wbr>${capacity.toLocaleString('en')}</span>
       ${more && html`<small>${more}</small>`}
