@@ -238,6 +238,7 @@ type ChangeFilter struct {
 	ID       EventID
 	Customer UserID
 	TypeName string // set if Type is OwnType
+	Op       Op
 }
 
 // IsZero reports whether the filter selects all changes.
@@ -247,6 +248,9 @@ func (f ChangeFilter) IsZero() bool { return f == ChangeFilter{} }
 // the same part of the change, so that customers cannot use filters to find out which events other customers were
 // involved in.
 func (f *ChangeFilter) Matches(c *Change) bool {
+	if f.Op != 0 && f.Op != c.Op {
+		return false
+	}
 	if c.Op == AddType { // a type belongs to every city
 		return f.selects(UserID{}, c.Event.WithID(EventID{City: f.City})) && f.ID == EventID{}
 	}

@@ -79,6 +79,7 @@ func TestRequestsOfTheCatalogue(t *testing.T) {
 			sent(indexesOf(t, api, client.ChangesQuery{Type: dems.OwnType, TypeName: "play"}, 9)),
 			"GET /v1/changes?eventType=play",
 		},
+		{sent(indexesOf(t, api, client.ChangesQuery{Op: dems.RemoveEvent}, 9)), "GET /v1/changes?op=removeEvent"},
 	} {
 		check(t, nil, request[1], request[0])
 	}

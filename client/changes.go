@@ -53,7 +53,8 @@ type ChangesQuery struct {
 	Type     dems.EventType
 	ID       dems.EventID
 	Customer dems.UserID
-	TypeName string // the type's name, if Type is dems.OwnType
+	TypeName string  // the type's name, if Type is dems.OwnType
+	Op       dems.Op // a write, such as dems.RemoveEvent
 }
 
 // ofType returns the filter's type as a key without an ID.
@@ -229,6 +230,9 @@ func (q *ChangesQuery) values() url.Values {
 	}
 	if q.Limit != 0 {
 		values.Set("limit", strconv.Itoa(q.Limit))
+	}
+	if q.Op != 0 {
+		values.Set("op", q.Op.String())
 	}
 
 	for name, value := range map[string]string{

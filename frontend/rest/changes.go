@@ -52,7 +52,7 @@ func (f *feeds) register(registry *prometheus.Registry, gate *admission.Gate) {
 func (f *feeds) routes() []route {
 	return []route{
 		{method: http.MethodGet, path: "/v1/changes", may: known &^ doors, stream: true, serve: f.changes,
-			parameters: []string{"after", "last", "limit", "wait", "city", "eventType", "eventID", "customerID"},
+			parameters: []string{"after", "last", "limit", "wait", "city", "eventType", "eventID", "customerID", "op"},
 			limits:     limits{admission.Consumers}},
 		{method: http.MethodGet, path: "/v1/export", may: managers | shops | readers, stream: true, audited: true,
 			parameters: []string{"city"}, serve: f.export, limits: limits{admission.Consumers, admission.Exports}},

@@ -141,7 +141,21 @@ func (f *feeds) changeFilter(ctx context.Context, x *exchange) (filter dems.Chan
 	}
 
 	filter.Type, filter.TypeName = browse.Type, browse.TypeName
+	filter.Op, err = x.filteredOp()
+	if err != nil {
+		return filter, err
+	}
 	return narrow(filter, x.who)
+}
+
+// filteredOp returns the query parameter op, or 0 if it is absent. It rejects a read, which would silently match nothing.
+func (x *exchange) filteredOp() (dems.Op, error) {
+	name := x.parameter("op")
+	op, _ := dems.ParseOp(name)
+	if name != "" && !op.Mutates() {
+		return 0, api.Malformed("op must be the name of an operation that writes, such as removeEvent.")
+	}
+	return op, nil
 }
 
 // checkFilterIDs validates the parameters customerID and eventID. To produce the same errors as an operation, it parses

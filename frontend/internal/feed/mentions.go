@@ -9,7 +9,7 @@ import (
 	"dems"
 )
 
-// mentions is a compact index of the customers and events that appear in the changes of one segment. A filtered request
+// mentions is a compact index of the customers, events and operations in the changes of one segment. A filtered request
 // uses it to skip segments that cannot match, without fetching or decoding them.
 //
 // It consists of terms. A term is the 32-bit hash of a filter with a single condition, such as one customer or one
@@ -31,11 +31,12 @@ func termOf(condition dems.ChangeFilter) uint32 {
 	return uint32(maphash.Comparable(termSeed, condition))
 }
 
-// conditionsOf splits filter into four filters with one condition each. If filter lacks a condition, that element is
+// conditionsOf splits filter into five filters with one condition each. If filter lacks a condition, that element is
 // zero.
-func conditionsOf(filter dems.ChangeFilter) [4]dems.ChangeFilter {
+func conditionsOf(filter dems.ChangeFilter) [5]dems.ChangeFilter {
 	return [...]dems.ChangeFilter{
 		{Customer: filter.Customer}, {ID: filter.ID}, {Type: filter.Type, TypeName: filter.TypeName}, {City: filter.City},
+		{Op: filter.Op},
 	}
 }
 
@@ -60,6 +61,7 @@ func mentionsOf(changes []dems.Change) *mentions {
 	for i := range changes {
 		change := &changes[i]
 		searchChange(reflect.ValueOf(change).Elem(), found)
+		found.addOp(change.Op)
 		if change.Op == dems.AddType || change.Plan != nil {
 			found.terms = append(found.terms, termOf(everyCity))
 		}
@@ -71,12 +73,19 @@ func mentionsOf(changes []dems.Change) *mentions {
 	return m
 }
 
-// termList collects terms. Consecutive values often have the same user or event, so it remembers the last of each, and
-// does not add it again.
+// termList collects terms. Consecutive values often have the same user, event or operation, so it remembers the last of
+// each, and does not add it again.
 type termList struct {
 	terms []uint32
 	user  dems.UserID
 	event dems.EventKey
+	op    dems.Op
+}
+
+func (l *termList) addOp(op dems.Op) {
+	if op != 0 && op != l.op { // a timed change has none
+		l.op, l.terms = op, append(l.terms, termOf(dems.ChangeFilter{Op: op}))
+	}
 }
 
 func (l *termList) addUser(user *dems.UserID) {

@@ -117,6 +117,7 @@ func TestMentionsRuleOutOnlyWhatCannotMatch(t *testing.T) {
 		"replaced": {dems.Change{Replaced: &dems.Ticket{Customer: anna}}, ofAnna},
 		"effect":   {dems.Change{Effects: []dems.SeatEffect{{Event: play}}}, ofPlay},
 		"item":     {dems.Change{Command: dems.Command{Op: dems.PutOrder, Items: &[]dems.Item{{Event: play}}}}, ofPlay},
+		"op":       {dems.Change{Command: dems.Command{Op: dems.RemoveEvent}}, dems.ChangeFilter{Op: dems.RemoveEvent}},
 		"plan":     {dems.Change{Command: dems.Command{Plan: &dems.Plan{ID: "MTL:main"}}}, dems.ChangeFilter{City: mtl}},
 		"type": {
 			dems.Change{Command: dems.Command{Op: dems.AddType, Event: play.WithID(dems.EventID{})}},
@@ -127,7 +128,7 @@ func TestMentionsRuleOutOnlyWhatCannotMatch(t *testing.T) {
 		if !test.filter.Matches(&test.change) || !m.mayMatch(&test.filter) {
 			t.Errorf("%s: the change is not found", name)
 		}
-		for _, other := range []dems.ChangeFilter{{Customer: customerNumbered(3, customID)}, {Type: dems.Seminar}} {
+		for _, other := range []dems.ChangeFilter{{Customer: customerNumbered(3, customID)}, {Type: dems.Seminar}, {Op: dems.CheckIn}} {
 			if m.mayMatch(&other) {
 				t.Errorf("%s: %+v is not ruled out", name, other)
 			}

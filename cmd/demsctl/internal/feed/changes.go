@@ -63,6 +63,13 @@ has been restored from a backup or rolled back.`,
 	flags.Var(&f.eventType, "type", "only changes to events of this `type`")
 	flags.StringVar(&f.event, "event", "", "only changes to this `event`, such as play/TOR:hamlet-0115 or TORM100519")
 	flags.TextVar(&f.query.Customer, "customer", f.query.Customer, "only changes to this `customer`'s seats")
+	flags.Func("op", "only the changes of this `operation`, such as removeEvent", func(name string) error {
+		f.query.Op, _ = dems.ParseOp(name)
+		if !f.query.Op.Mutates() {
+			return errors.New("pass the name of an operation that writes, such as removeEvent")
+		}
+		return nil
+	})
 	flags.StringVar(&f.cursor, "cursor", "", "save the position in this `file`, and resume from it on the next run")
 	flags.StringVar(&f.post, "post", "", "send each change to this `URL`; requires --cursor and --secret-file")
 	flags.StringVar(&f.secretFile, "secret-file", "",
