@@ -114,8 +114,8 @@ func testPageGivesUp(t *testing.T, p *consoleProxy) {
 	w.shows("5/90") // both sales, of the concert's 90 seats
 }
 
-// testPageKeepsRefunds reloads while the outcome of removing an event is unknown. The page must keep retrying, because
-// only the response lists the customers who need a refund.
+// testPageKeepsRefunds reloads while the outcome of removing an event is unknown. The page must keep retrying, and then
+// list the customers who need a refund. A new tab, which has never seen the response, must find that list, too.
 func testPageKeepsRefunds(_ *testing.T, p *consoleProxy) {
 	p.stageConcerts(eventFields{"paid": true}, withOrder)
 	w := p.open(clerk, desktopWidth)
@@ -132,6 +132,20 @@ func testPageKeepsRefunds(_ *testing.T, p *consoleProxy) {
 	p.on("DELETE", passOn)
 	w.waitUntil(`document.querySelector('.roll')?.innerText.includes('` + visitor + `')`)
 	w.shows("Customers to refund")
+
+	// Neither later sales nor the removal of an event without guests may hide the list.
+	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 2})
+	p.addEvent(saturdaySeminar, seatCounts{capacity: 5})
+	p.mustSend("TORM0001", http.MethodDelete, "/v1/events/"+saturdaySeminar+"?bookings=refuse", "")
+
+	w = p.open("TORM0002", phoneWidth)
+	w.clickOn("[data-do=removed]")
+	w.has(1, "[data-do=showAffected]")
+	w.auditLayouts("removed-events", "body")
+	w.clickOn("[data-do=showAffected]")
+	w.waitUntil(`document.querySelector('.roll')?.innerText.includes('` + visitor + `')`)
+	w.clickOn("[data-key=refunds] [data-do=back]")
+	w.has(1, "[data-do=showAffected]")
 }
 
 // testPageDoubtsRejectedToken loses the response to a booking, and rejects its retries with 403. The page must not

@@ -41,6 +41,22 @@ export async function readChanges(api, {filter, last, cursor}, signal) {
 }
 
 /**
+ * readAllChanges returns every change in the history that matches filter, the oldest first. The filter must be narrow.
+ * @param {import('./api.js').Api} api
+ * @param {Record<string, string>} filter
+ * @param {AbortSignal} signal
+ */
+export async function readAllChanges(api, filter, signal) {
+  let page = await readPage(api, filter, signal);
+  const changes = [...page.changes];
+  while (page.hasMore) {
+    page = await readPage(api, {...filter, after: page.cursor.position}, signal);
+    changes.push(...page.changes);
+  }
+  return changes;
+}
+
+/**
  * @param {import('./api.js').Api} api
  * @param {Record<string, string>} query
  * @param {AbortSignal} signal

@@ -16,6 +16,7 @@ import {changed, html} from '../common/markup.js';
 import {nearestMonths} from './nearest.js';
 import {loaded, note, outcome} from '../common/parts.js';
 import {ProgrammeReader} from './programme.js';
+import {RemovedPanel} from './removedpanel.js';
 import {resume} from './resumption.js';
 import {sales} from './sales.js';
 import {hasPaused, searchIn} from '../common/search.js';
@@ -143,6 +144,7 @@ export class CityView {
       },
       guests: () => this.open(new GuestPanel(this)),
       unsent: () => this.goTo(new UnsentPanel(this)),
+      removed: () => this.goTo(new RemovedPanel(this)),
       foldSetup: (summary) => this.#folds.toggle(summary),
       types: () => this.open(new TypesPanel(this)),
       halls: () => this.open(new HallsPanel(this)),
@@ -324,6 +326,7 @@ export class CityView {
         <div class="do">
           ${this.#setup()}
           ${this.hasMail && html`<button data-key="unsent" class="quiet" data-do="unsent">Unsent email</button>`}
+          <button data-key="removed" class="quiet" data-do="removed">Removed events</button>
           <button data-key="guests" data-do="guests">Find a guest</button>
           <button data-key="add" class="main" data-do="add" value="${date} 0">Add an event</button>
         </div>

@@ -1,6 +1,7 @@
 // The guests whom a removal affects: why some lose their seats, and the list for telling and refunding them.
 
 import {isolated} from '../common/bidi.js';
+import {movesIn} from '../common/changes.js';
 import {dateOf, dayInFull} from '../common/dates.js';
 import {groupBy} from '../common/groups.js';
 import {addressOf} from '../common/guestline.js';
@@ -12,8 +13,8 @@ import {Sheet} from './sheet.js';
 import {nameOf} from './eventnames.js';
 
 /** @typedef {import('../common/types.js').Affected} Affected */
-/** @typedef {import('../common/types.js').Event} Event */
 /** @typedef {Affected | import('../common/types.js').Effect} Other Somebody to tell who has not lost a booking. */
+/** @typedef {{affected?: Affected[], released?: import('../common/types.js').Effect[]}} Aftermath Of a removal. */
 
 /** @type {Record<string, string>} */
 const causes = {
@@ -37,46 +38,64 @@ export function causeOf({cause = ''}) {
   return cause && (causes[cause] ?? `the booking for the other event was rejected (${cause})`);
 }
 
-/** RefundPanel lists the guests of a removed event. It is gone, so the console cannot ask for them again. */
+/** RefundPanel lists the guests of a removed event. */
 export class RefundPanel {
   /** @type {Sheet} */
   sheet = new Sheet(() => this.view.session, 'the list', {
     report: () => this.lost.length > 0 ? this.#lostReport() : this.#othersReport(),
   });
   /** @type {import('../common/types.js').Handlers} */
-  handlers = {...this.sheet.handlers, reprint: () => this.view.goTo(new ReprintPanel(this.view, this, this.moves))};
-  unsaved = 'The list of the removed event’s guests has been closed.';
+  handlers = {
+    ...this.sheet.handlers,
+    reprint: () => this.view.goTo(new ReprintPanel(this.view, this, this.moves)),
+    back: () => this.view.goTo(this.former),
+  };
 
   /**
    * @param {import('./city.js').CityView} view
-   * @param {Event} event
-   * @param {object} guests
-   * @param {Affected[]} guests.lost the cancelled bookings
-   * @param {Other[]} guests.others the moved bookings, and the released holds and waiting-list entries
-   * @param {import('../common/changes.js').Move[]} guests.moves of the guests who get other numbered seats
+   * @param {import('../common/types.js').Captioned} event
+   * @param {Aftermath} aftermath
+   * @param {import('./removedpanel.js').RemovedPanel} [former] is set if the removal comes from the change feed
    */
-  constructor(view, event, {lost, others, moves}) {
+  constructor(view, event, {affected = [], released = []}, former = undefined) {
     this.view = view;
     this.event = event;
-    this.lost = lost;
-    this.others = others;
-    this.moves = moves;
+    this.former = former;
+    this.lost = affected.filter(({outcome}) => outcome !== 'rebooked');
+    /** @type {Other[]} */
+    this.others = [...affected.filter(({outcome}) => outcome === 'rebooked'), ...released];
+    this.moves = movesIn({eventType: event.eventType, affected});
+  }
+
+  /** words returns the heading and the advice. */
+  #words() {
+    const {view, event} = this;
+    const hasLost = this.lost.length > 0;
+
+    // The change feed doesn't say whether the event was paid, or when it ended, which decides whether email was sent.
+    if (this.former) {
+      return [hasLost ? 'Guests to tell or refund' : 'Guests to tell', 'This list is from the time of the removal.'];
+    }
+
+    const heading = event.paid && hasLost ? 'Customers to refund' : 'Guests to tell';
+    if (!view.mayHaveMail || view.session.hasEnded(event)) {
+      return [heading, 'DEMS sends no emails about this, so you need to tell these guests.'];
+    }
+    return [heading, view.hasMail ? emailAdvice : `If email is on, ${emailAdvice}`];
   }
 
   render() {
     const hasLost = this.lost.length > 0;
-    const isEmailed = this.view.mayHaveMail && !this.view.session.hasEnded(this.event);
-    const advice = this.view.hasMail ? emailAdvice : `If email is on, ${emailAdvice}`;
+    const [heading, advice] = this.#words();
     return html`
       <div class="panel printed ${hasLost && 'broad'}" data-key="refunds">
         <div class="head">
-          <h2 tabindex="-1">${this.event.paid && hasLost ? 'Customers to refund' : 'Guests to tell'}</h2>
-          <button class="quiet" data-do="close">Close</button>
+          <h2 tabindex="-1">${heading}</h2>
+          <button class="quiet" data-do="${this.former ? 'back' : 'close'}">${this.former ? 'Back' : 'Close'}</button>
         </div>
         <p class="fact">
           <b>${nameOf(this.view.session, this.event)}</b>
-          <span>${isEmailed ? advice : 'DEMS sends no emails about this, so you need to tell these guests.'}</span>
-          <span>Print or save this list before you leave the page.</span>
+          <span>${advice}</span>
         </p>
         ${this.moves.length > 0 && html`<p><button data-do="reprint">Show who needs a new ticket</button></p>`}
         ${this.sheet.render()}${hasLost && this.#alsoTell()}
@@ -95,7 +114,9 @@ export class RefundPanel {
         Customer: ({customerID}) => this.sheet.guestCell(customerID),
         Order: ({orderID}) => orderID,
         Seats: ({seats = 1, category}) => {
-          return category ? `${seats} ${this.view.session.halls.nameOf(this.event, category)}` : seats;
+          // The change feed has no seating plan, and a new event with the same ID may have another one.
+          const label = this.former ? category : category && this.view.session.halls.nameOf(this.event, category);
+          return label ? `${seats} ${label}` : seats;
         },
         Types: typeWords,
         Tickets: ({tickets}) => tickets?.join(' '),

@@ -2,7 +2,6 @@
 
 import {Archive} from './archive.js';
 import {haveSameTitle, nounOf} from '../common/captions.js';
-import {movesIn} from '../common/changes.js';
 import {whenBeside, whenInFull} from '../common/dates.js';
 import {groupBy} from '../common/groups.js';
 import {placeWords} from '../common/hall.js';
@@ -402,14 +401,12 @@ function report(affected, released) {
  * showAffected opens the list of those whom staff must tell, refund or give a new ticket after a removal, if any.
  * @param {import('./city.js').CityView} view
  * @param {import('../common/types.js').Event} removed
- * @param {{affected?: Affected[], released?: import('../common/types.js').Effect[]}} effects
+ * @param {import('./refunds.js').Aftermath} aftermath
  */
-export function showAffected(view, removed, {affected = [], released = []}) {
-  const lost = affected.filter((party) => !isMoved(party));
-  const others = [...affected.filter(isMoved), ...released];
-  const moves = movesIn({eventType: removed.eventType, affected});
+export function showAffected(view, removed, aftermath) {
+  const guests = new RefundPanel(view, removed, aftermath);
+  const {lost, others, moves} = guests;
   if (lost.length + others.length > 0) {
-    const guests = new RefundPanel(view, removed, {lost, others, moves});
     view.open(lost.length === 0 && moves.length > 0 ? new ReprintPanel(view, guests, moves) : guests);
   } else if (view.panel?.key === keyOf(removed)) {
     view.open(undefined);

@@ -110,7 +110,7 @@ export class Sheet {
 
   /**
    * save adds the customers' current names and addresses as the last columns. If they can't be read, it still saves the
-   * rest, because the list of a removed event can't be loaded again.
+   * rest, and warning says so.
    * @param {() => Promise<Report<any>>} read
    */
   save(read) {
