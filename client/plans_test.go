@@ -94,7 +94,7 @@ func TestLargestPlanPassesEveryLayerInBulk(t *testing.T) {
 		for answer, err := range first.Batch(ctx, slices.Values([]dems.Command{
 			{Op: dems.AddEvent, Event: event, Capacity: 1},
 			{Op: dems.PutPlan, Plan: &plan},
-			{Op: dems.AddEvent, Event: event, Patch: patch},
+			{Op: dems.AddEvent, Event: event, Patch: patch, CapacityFollows: true},
 		})) {
 			sure(answer, err)(t)
 			sure(answer.Result())(t)

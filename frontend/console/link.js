@@ -21,7 +21,8 @@ export function takeToken() {
     return undefined;
   }
 
-  const token = location.hash.slice(prefix.length);
+  // A mail program may have appended tracking parameters, or the punctuation of a sentence.
+  const [token = ''] = /^[\w.-]*[\w-]/.exec(location.hash.slice(prefix.length)) ?? [];
   noteTokenLink(token);
   history.replaceState(null, '', location.pathname);
   return token;

@@ -21,6 +21,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/fsm"
+	"dems/internal/feature"
 )
 
 // session is the session of all commands. It is the first one that is opened.
@@ -177,6 +178,14 @@ func (c *Cluster) requireLocked(needed cluster.Level) error {
 	return nil
 }
 
+// admitLocked is requireLocked for command. As a real front end does, it makes a removal rebook if the level has no guard.
+func (c *Cluster) admitLocked(command *dems.Command) error {
+	if command.OmitsPolicy() && !feature.Has(c.machine.Level(), feature.GuardedRemovals) {
+		command.Bookings = dems.Rebook
+	}
+	return c.requireLocked(cluster.LevelOfCommand(command))
+}
+
 // Restart replaces the state with what a snapshot of it restores.
 func (c *Cluster) Restart() error {
 	c.mu.Lock()
@@ -225,7 +234,7 @@ func (c *Cluster) Do(_ context.Context, command dems.Command) (frontend.Reply, e
 	if err := c.failureLocked(); err != nil {
 		return frontend.Reply{}, err
 	}
-	if err := c.requireLocked(cluster.LevelOfCommand(&command)); err != nil {
+	if err := c.admitLocked(&command); err != nil {
 		return frontend.Reply{}, err
 	}
 	c.applied++
@@ -248,7 +257,7 @@ func (c *Cluster) Read(_ context.Context, command dems.Command) (frontend.Reply,
 	if err := c.failureLocked(); err != nil {
 		return frontend.Reply{}, err
 	}
-	if err := c.requireLocked(cluster.LevelOfCommand(&command)); err != nil {
+	if err := c.admitLocked(&command); err != nil {
 		return frontend.Reply{}, err
 	}
 	answer := c.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: command})

@@ -163,7 +163,7 @@ export class Editor {
           return {title: 'Event created again.', text: 'Someone had removed it, along with its bookings.'};
         }
         if (postpones) {
-          return postponed(event, reach);
+          return postponed(event, reach, view.session.homeZone);
         }
         const title = hasDetails ? 'Event saved.' : 'Number of seats updated.';
         const advice = movesEvent ? whomToTell(event, reach) : '';

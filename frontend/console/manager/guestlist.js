@@ -85,7 +85,8 @@ export class GuestListPanel {
   #table({seats, time}) {
     const used = seats.filter(({checkedIn}) => checkedIn).length;
     const table = this.sheet.render();
-    return html`<p>${count(seats.length, 'seat')}, ${used} checked in, as of ${moment(time)}.</p>${table}`;
+    const asOf = moment(time, this.former.view.session.homeZone);
+    return html`<p>${count(seats.length, 'seat')}, ${used} checked in, as of ${asOf}.</p>${table}`;
   }
 }
 
@@ -128,7 +129,9 @@ export function guestReport({event, seats}, sheet) {
       },
       'Ticket type': ({ticketType}) => ticketType,
       'Order': ({orderID}) => orderID && orderCell(orderID),
-      'Checked in': ({checkedIn, outside}) => checkedIn ? checkInCell(moment(checkedIn), Boolean(outside)) : boxToTick,
+      'Checked in': ({checkedIn, outside}) => {
+        return checkedIn ? checkInCell(moment(checkedIn, sheet.session().homeZone), Boolean(outside)) : boxToTick;
+      },
     },
   };
 }

@@ -112,7 +112,8 @@ export function closingNote(session, {closes}, edits) {
   return note({
     key: 'closes',
     title: 'The closing time does not move with the event.',
-    text: `From ${moment(closes)}, sales are closed. To sell until another time, change “Sales close” too.`,
+    text: `From ${moment(closes, session.homeZone)}, sales are closed. ` +
+      'To sell until another time, change “Sales close” too.',
     refused: true,
   });
 }
@@ -121,9 +122,10 @@ export function closingNote(session, {closes}, edits) {
  * postponed says what the step has done.
  * @param {Event} event
  * @param {string} reach see whomToTell
+ * @param {string} [zone] of the event's city
  */
-export function postponed(event, reach) {
-  const closing = event.closes ? `Sales close: ${moment(event.closes)}. ` : '';
+export function postponed(event, reach, zone) {
+  const closing = event.closes ? `Sales close: ${moment(event.closes, zone)}. ` : '';
   const text = `It is now on ${appointment(event)}. Everyone keeps their seat. ${closing}${whomToTell(event, reach)}`;
   return {title: 'Event rescheduled.', text};
 }

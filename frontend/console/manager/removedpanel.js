@@ -81,7 +81,7 @@ export class RemovedPanel {
     return removals.map((removal) => html`
       <p class="fact" data-key="${removal.id}">
         <b id="removal-${removal.id}">${nameOf(this.view.session, removal)}</b>
-        <span class="soft small">Removed by ${removal.by}, ${moment(removal.time)}</span>
+        <span class="soft small">Removed by ${removal.by}, ${moment(removal.time, this.view.session.homeZone)}</span>
       </p>
       <p data-key="show ${removal.id}">
         <button data-do="showAffected" value="${removal.id}" aria-describedby="removal-${removal.id}"

@@ -52,7 +52,8 @@ export class TotalsPanel {
         </div>
         <p class="fact"><span>${appointment(shown)}</span></p>
         ${loaded(this.totals, 'the totals', ({time}) => html`
-          <p>As of ${moment(time)}. Held seats and cancelled tickets are not counted.</p>${this.sheet.render()}`)}
+          <p>As of ${moment(time, view.session.homeZone)}. Held seats and cancelled tickets are not counted.</p>
+          ${this.sheet.render()}`)}
       </div>`;
   }
 

@@ -45,7 +45,7 @@ export class HoldTypes {
     const key = choiceKey(hold);
     let choice = this.#choices.get(key);
     if (!choice) {
-      choice = new Quantities(() => this.#offered(hold));
+      choice = new Quantities(() => this.#offered(hold), () => hold.seats ?? 1);
       choice.propose(this.#proposal(hold));
       this.#choices.set(key, choice);
     }
