@@ -60,10 +60,13 @@ func TestDowngradeBeforeTheRaise(t *testing.T) {
 
 	switchTo(c, old, "n1")
 	switchTo(c, old, "fe1")
-	expectSameSeatsIn(&c.Cluster)
+	expectSameSeatsIn(&c.Cluster) // it also books another seat
+	seats := c.SoldSeats()
 
 	upgrade()
 	expectRaiseIn(7 * day)
-	expectSameSeatsIn(&c.Cluster)
+	if got := c.SoldSeats(); got != seats {
+		t.Errorf("got the bookings %s, want %s", got, seats)
+	}
 	c.ExpectLevel(harness.LastRelease.Level)
 }
