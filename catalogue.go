@@ -17,6 +17,7 @@ type Catalogue struct {
 	Types    []NamedType // the built-in types, then the custom ones by name; if empty, only the built-in types
 	Zones    []CityZone  // for the cities that have a time zone, in the order of Cities
 	Settings Settings
+	Level    uint8 // the cluster's feature level; set only for clients that predict its results, such as the importer
 
 	// AnyType makes the Parse methods accept any well-formed type name. Clients use it to leave the decision to a front
 	// end.

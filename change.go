@@ -26,15 +26,16 @@ type Change struct {
 	Outcome  Outcome
 	Position uint32     // joinWaitlist: the position on the waiting list
 	Revision uint64     // addEvent: the event's new revision
-	Expires  time.Time  // holdSeat
+	Expires  time.Time  // holdSeat and extendOffer
 	Affected []Affected // removeEvent, in booking order
 	Effects  []SeatEffect
 
 	// Before is set, from feature level 3, if addEvent changed an event's dates, times or venue. It contains the
 	// previous values of all those fields. Holders then lists the customers who have seats, first those with bookings
-	// and then those with holds.
-	Before  *Details
-	Holders []UserID
+	// and then those with holds. From feature level 11, Waitlist lists those who were on the waiting list, in its order.
+	Before   *Details
+	Holders  []UserID
+	Waitlist []UserID
 
 	Title string // removeEvent: the event's title
 	Date  Date   // removeEvent: the event's date
@@ -113,6 +114,7 @@ func (c *Change) members(dst []byte, spill func([]byte) []byte, isWanted func(na
 	member("dropped", &c.Dropped, len(c.Dropped) > 0)
 	member("before", &c.Before, c.Before != nil)
 	member("holders", &c.Holders, c.Before != nil)
+	member("waitlist", &c.Waitlist, len(c.Waitlist) > 0)
 	member("regrouped", &c.Regrouped, len(c.Regrouped) > 0)
 	member("title", &c.Title, isRemoval)
 	member("date", &c.Date, isRemoval)
@@ -150,6 +152,8 @@ const (
 	ExpireHold Timed = "expireHold"
 	CloseSales Timed = "closeSales"
 	OpenSales  Timed = "openSales" // sales opened, and customers on the waiting list got seats
+	// ExtendOffer means that a waiting-list offer lasts longer, because its email could not be sent in time.
+	ExtendOffer Timed = "extendOffer"
 )
 
 // Name returns the name of the operation or timed change.
@@ -184,6 +188,7 @@ func (c *Change) SeenBy(customer UserID) Change {
 	seen.Affected = kept(c.Affected, func(a Affected) bool { return a.Customer == customer })
 	seen.Effects = kept(c.Effects, func(e SeatEffect) bool { return e.Customer == customer })
 	seen.Holders = kept(c.Holders, func(holder UserID) bool { return holder == customer })
+	seen.Waitlist = kept(c.Waitlist, func(waiting UserID) bool { return waiting == customer })
 	seen.Regrouped = kept(c.Regrouped, func(r Regrouped) bool { return r.Customer == customer })
 	if c.Archived != nil {
 		seen.Archived = new(*c.Archived)
@@ -281,7 +286,8 @@ func (f *ChangeFilter) Matches(c *Change) bool {
 	isHolder := func(holder UserID) bool { return f.selects(holder, c.Event) }
 	isRegrouped := func(r Regrouped) bool { return isHolder(r.Customer) }
 	return slices.ContainsFunc(c.Affected, isAffected) || slices.ContainsFunc(c.Effects, isEffect) ||
-		slices.ContainsFunc(c.Holders, isHolder) || slices.ContainsFunc(c.Regrouped, isRegrouped)
+		slices.ContainsFunc(c.Holders, isHolder) || slices.ContainsFunc(c.Waitlist, isHolder) ||
+		slices.ContainsFunc(c.Regrouped, isRegrouped)
 }
 
 func (f *ChangeFilter) selects(customer UserID, event EventKey) bool {

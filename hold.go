@@ -11,6 +11,9 @@ type Hold struct {
 	Party
 }
 
+// MaxOfferExtension is how much longer than planned an offer can last because its email can't be sent.
+const MaxOfferExtension = 72 * time.Hour
+
 // Wait is a customer's entry on an event's waiting list.
 type Wait struct {
 	Customer UserID   `json:"customer"`

@@ -1,8 +1,8 @@
 package dems
 
 // The internal operations are writes that only front ends can build. They share the log, the votes and the idempotency
-// keys with the other operations, but leave no fact in the history, and no line in a city log. They are not Valid and
-// not among Ops, so neither a route nor a batch stream accepts them.
+// keys with the other operations, but appear neither in the history nor in a city log. Only what they do to offers and
+// waiting lists is recorded. They are not Valid and not among Ops, so neither a route nor a batch stream accepts them.
 //
 // Their parameters are Command.Customer and Command.Payload. Command.By is zero if the front end acts for itself. Their
 // numbers are stored in log entries, so append new ones and never renumber them.
@@ -13,6 +13,7 @@ const (
 	MarkUndeliverable // marks a contact's address, unless it has changed
 	WriteOutbox       // changes the outbox by compare-and-swap
 	QueueMail         // adds a manager's messages to the outbox
+	RenewOffer        // gives a guest time to answer an offer whose email is about to be sent late
 	internalOpsEnd
 )
 
@@ -27,6 +28,7 @@ var internalDescriptions = [internalOpsEnd - firstInternalOp]Description{
 	// The outbox is bounded, and only a write empties it. These effects let guests get their mail while a disk is nearly full.
 	WriteOutbox - firstInternalOp: {Name: "writeOutbox", Effect: Removes, Level: 10},
 	QueueMail - firstInternalOp:   {Name: "queueMail", Effect: Changes, Level: 10},
+	RenewOffer - firstInternalOp:  {Name: "renewOffer", Effect: Removes, Level: 11},
 }
 
 // IsInternal reports whether o is a write that only front ends can build, such as PutContact.

@@ -137,5 +137,7 @@ func (c *Client) Catalogue(ctx context.Context) (*dems.Catalogue, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &dems.Catalogue{Cities: registry.Cities, Zones: registry.Zones, Types: list.Types, Settings: view.Settings}, nil
+	return &dems.Catalogue{
+		Cities: registry.Cities, Zones: registry.Zones, Types: list.Types, Settings: view.Settings, Level: uint8(registry.Level),
+	}, nil
 }

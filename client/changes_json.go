@@ -273,7 +273,7 @@ func (b *changeBody) complete() {
 	if c.Op == 0 {
 		c.Timed = dems.Timed(b.op)
 	}
-	if !slices.Contains([]dems.Timed{"", dems.ExpireHold, dems.CloseSales, dems.OpenSales}, c.Timed) {
+	if !slices.Contains([]dems.Timed{"", dems.ExpireHold, dems.CloseSales, dems.OpenSales, dems.ExtendOffer}, c.Timed) {
 		name, _ := jsontext.AppendQuote(nil, b.op) // cannot fail: the decoder rejects invalid UTF-8
 		b.unknown.add("/op", name)
 	}

@@ -59,7 +59,8 @@ func (c *Client) PutContact(ctx context.Context, write dems.ContactWrite) (*Cont
 	return askContact[ContactResult](ctx, c, "putContact", write.Customer, r)
 }
 
-// EraseContact erases a customer's name and email address. The customer's tickets stay valid.
+// EraseContact erases a customer's name and email address. The customer's tickets stay valid. From feature level 11
+// on, it also ends the customer's waiting-list entries and offers.
 func (c *Client) EraseContact(ctx context.Context, customer dems.UserID) (*ContactResult, error) {
 	return askContact[ContactResult](ctx, c, "eraseContact", customer, &request{method: http.MethodDelete})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -73,9 +74,32 @@ type Audience struct {
 	Unreachable    int           `json:"unreachable"`
 	UnreachableIDs []dems.UserID `json:"unreachableIDs"` // the first dems.MaxPage
 	Finished       bool          `json:"finished"`       // the event has finished, so nobody gets a message
-	// Waiting counts the guests without a ticket who are on the waiting list or have an offer. They get no message. It is
-	// 0 for a removal, of which they are told.
+	// Waiting counts the guests without a ticket who are on the waiting list or have an offer. The other counts leave them
+	// out. It is 0 for a removal, where those counts include them.
 	Waiting int `json:"waiting"`
+	// Waitlist divides those guests up. They hear of a new date, time or venue, and get a Letter with IncludeWaitlist. It is
+	// nil below feature level 11, where they get neither.
+	Waitlist *Reach `json:"waitlist"`
+}
+
+// Reach counts guests by whether they have a working address.
+type Reach struct {
+	Recipients     int           `json:"recipients"`
+	Unreachable    int           `json:"unreachable"`
+	UnreachableIDs []dems.UserID `json:"unreachableIDs"` // the first dems.MaxPage
+}
+
+// WithWaitlist returns who would get a message that also goes to the waiting list, if the cluster can send it there.
+func (a *Audience) WithWaitlist() *Audience {
+	all := *a
+	if w := a.Waitlist; w != nil {
+		all.Recipients += w.Recipients
+		all.Unreachable += w.Unreachable
+		all.UnreachableIDs = slices.Concat(a.UnreachableIDs, w.UnreachableIDs)
+		all.Waiting = 0
+		all.Waitlist = new(Reach)
+	}
+	return &all
 }
 
 // Audience returns who would get a message about event. It is for managers in the event's city.
@@ -83,7 +107,7 @@ func (c *Client) Audience(ctx context.Context, event dems.EventKey) (*Audience, 
 	return c.audience(ctx, event, "")
 }
 
-// RemovalAudience is like Audience, but includes the waiting list, which hears only of the event's removal.
+// RemovalAudience is like Audience, for the event's removal. Its counts include the waiting list.
 func (c *Client) RemovalAudience(ctx context.Context, event dems.EventKey) (*Audience, error) {
 	return c.audience(ctx, event, "?for=removal")
 }
@@ -107,6 +131,8 @@ type Letter struct {
 	Subject string `json:"subject,omitzero"`
 	Text    string `json:"text"`
 	Key     string `json:"-"` // the idempotency key; default: a new one
+	// IncludeWaitlist adds the guests who are on the waiting list or have an offer. It requires feature level 11.
+	IncludeWaitlist bool `json:"includeWaitlist,omitzero"`
 }
 
 // WriteToGuests sends letter once to each customer who has a ticket for event. It is for managers in the event's city.

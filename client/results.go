@@ -64,7 +64,8 @@ type Result struct {
 type RegistryView struct {
 	Reply
 	cluster.Registry
-	Zones []dems.CityZone `json:"-"` // for the cities that have a time zone
+	Zones []dems.CityZone `json:"-"`     // for the cities that have a time zone
+	Level cluster.Level   `json:"level"` // the cluster's feature level
 }
 
 // ClusterView is the result of ClusterStatus. It describes the nodes as seen by one front end.

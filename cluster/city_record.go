@@ -29,6 +29,12 @@ func AppendCityRecord(dst []byte, f *Fact) []byte {
 		dst = command.Event.AppendText(append(dst, `,"status":"completed","response":{"text":"Sales of `...))
 		return append(dst, " have opened, and the waiting list was served.\"}}\n"...)
 	}
+	if f.Timed == dems.ExtendOffer {
+		dst = command.Event.AppendText(append(dst, `,"status":"completed","response":{"text":"The offer of `...))
+		dst = command.Customer.AppendText(append(dst, " to "...))
+		dst = appendRecordTime(append(dst, " now lasts until "...), f.Result.Holds[0].Expires)
+		return append(dst, ", because its email is late.\"}}\n"...)
+	}
 	dst = append(dst, `,"status":"completed","response":{"outcome":"`...)
 
 	if f.Timed == dems.ExpireHold {
@@ -147,7 +153,7 @@ func appendUser(dst []byte, name string, user dems.UserID) []byte {
 func (f *Fact) AppendCities(dst []dems.City) []dems.City {
 	command, start := &f.Command, len(dst)
 	switch f.Timed {
-	case dems.ExpireHold:
+	case dems.ExpireHold, dems.ExtendOffer:
 		dst = appendDistinct(dst, start, command.Customer.City, command.Event.ID.City)
 	case dems.CloseSales, dems.OpenSales:
 		return append(dst, command.Event.ID.City)

@@ -11,7 +11,7 @@ import (
 
 // timedChanges lists the kinds of timed change, which are caused by the passage of time instead of a request. A fact
 // stores its kind as an index into this array, so add new kinds only at the end.
-var timedChanges = [...]dems.Timed{"", dems.ExpireHold, dems.CloseSales, expireOrder, dems.OpenSales}
+var timedChanges = [...]dems.Timed{"", dems.ExpireHold, dems.CloseSales, expireOrder, dems.OpenSales, dems.ExtendOffer}
 
 // expireOrder exists only in the encoding, where it stands for an ExpireHold that has Orders.
 const expireOrder dems.Timed = "expireOrder"
@@ -24,17 +24,18 @@ const expireOrder dems.Timed = "expireOrder"
 type Fact struct {
 	ID    dems.Position // ID.Place numbers the entry's timed changes and then its commands, from 0
 	Timed dems.Timed    // "" for a request
-	// Command is the request. For a timed change, only Time, Event and, for ExpireHold, Customer are set.
+	// Command is the request. For a timed change, only Time, Event and, for ExpireHold and ExtendOffer, Customer are set.
 	Command dems.Command
-	// Result is the result of the request. For a timed change, only Sequence is set.
+	// Result is the result of the request. For a timed change, only Sequence is set, and Holds for ExtendOffer.
 	Result dems.Result
 	// Effects lists the side effects on holds and waiting-list entries, in order. It includes those in Result.Released
 	// and, for ExpireHold, the hold that expired.
 	Effects []dems.SeatEffect
 	// Before is set if addEvent changed an event's dates, times or venue, and has their previous values. Holders then
-	// lists the customers who have seats at the event.
-	Before  *dems.Details
-	Holders []dems.UserID
+	// lists the customers who have seats at the event, and Waitlist those who wait for it, from feature level 11 on.
+	Before   *dems.Details
+	Holders  []dems.UserID
+	Waitlist []dems.UserID
 	// Orders has the new state of the orders that changed, and Dropped lists the seats that were removed from them.
 	Orders  []dems.Order
 	Dropped []dems.Item
@@ -161,15 +162,19 @@ func releasedByRemoval(effects []dems.SeatEffect) []dems.SeatEffect {
 	return effects[:end:end]
 }
 
-// timedFields encodes or decodes the fields of f.Command that a timed change uses.
+// timedFields encodes or decodes the fields of f.Command and f.Result that a timed change uses.
 func timedFields(c *Codec, f *Fact) {
 	c.Time(&f.Command.Time)
 	c.Event(&f.Command.Event)
 	c.Check(f.Command.Event.Valid(), "a timed change of no event")
 
-	if f.Timed == dems.ExpireHold {
+	if f.Timed == dems.ExpireHold || f.Timed == dems.ExtendOffer {
 		c.User(&f.Command.Customer)
 		c.Check(f.Command.Customer.Valid(), "a hold of nobody")
+	}
+	if f.Timed == dems.ExtendOffer {
+		List(c, &f.Result.Holds, 1, minUserBytes, HoldFields)
+		c.Check(len(f.Result.Holds) == 1, "an extension without its offer")
 	}
 }
 
@@ -246,13 +251,22 @@ func factResultFields(c *Codec, f *Fact) {
 	c.Check(rest.Sequence == 0 && rest.Released == nil && rest.Order == nil && !rest.Replayed, "a result that no fact has")
 }
 
-// beforeFields encodes or decodes f.Before and f.Holders.
+// factWaitlistTag is the tag of Fact.Waitlist.
+const factWaitlistTag Tag = 1
+
+// beforeFields encodes or decodes f.Before, f.Waitlist and f.Holders.
 func beforeFields(c *Codec, f *Fact) {
 	if c.reading {
 		f.Before = new(dems.Details)
 	}
 
 	DetailsFields(c, f.Before)
+	list := c.Tagged()
+	if list.Field(factWaitlistTag, len(f.Waitlist) > 0) {
+		List(c, &f.Waitlist, dems.MaxWaiting, minUserBytes, (*Codec).User)
+		c.Check(len(f.Waitlist) > 0, "an empty waiting list")
+	}
+	list.End()
 	List(c, &f.Holders, dems.MaxCapacity, 6, (*Codec).User)
 	c.Check(f.Command.Op == dems.AddEvent && *f.Before == f.Before.Appointment(), "former values that no change has")
 }

@@ -174,7 +174,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 
 	change := dems.Change{
 		ID: f.ID, Command: f.Command, Timed: f.Timed, Outcome: result.Outcome,
-		Affected: result.Affected, Effects: f.Effects, Before: f.Before, Holders: f.Holders,
+		Affected: result.Affected, Effects: f.Effects, Before: f.Before, Holders: f.Holders, Waitlist: f.Waitlist,
 		Orders: f.Orders, Dropped: f.Dropped, Archived: result.Archived, Regrouped: f.Regrouped, FormerTickets: f.FormerTickets,
 	}
 	change.Party, change.Code = f.party(), dems.TicketCode{}
@@ -185,6 +185,8 @@ func (f *Fact) Change() (dems.Change, bool) {
 		change.Outcome = dems.Released
 	case f.Timed == dems.CloseSales:
 		change.Outcome = dems.Left
+	case f.Timed == dems.ExtendOffer:
+		change.Expires = result.Holds[0].Expires
 	case f.Command.Plan != nil:
 		// The command says everything about a seating plan. Its outcome can be Created or Updated, so it must not reach
 		// the case for events below.

@@ -97,6 +97,39 @@ type OutboxWrite struct {
 	DropsAll bool
 	Moves    []OutboxMove
 	Added    []OutboxRecord // only Lane, Customer, Topic and Data are used
+	Offers   []OfferReport  // from feature level 11 on
+}
+
+// OfferReport tells the nodes what has become of an offer's email. They extend the offer only while that is OfferUnsent.
+type OfferReport struct {
+	Customer dems.UserID
+	Event    dems.EventKey
+	Expires  time.Time // as the sender has read it; the report doesn't apply to a later offer
+	State    OfferMail
+}
+
+// OfferMail is the state of an offer's email.
+type OfferMail uint8
+
+// The states. Their numbers are stored.
+const (
+	OfferUnsent  OfferMail = iota // for a reason that isn't the guest's address
+	OfferRefused                  // the mail server refuses the guest's address
+	OfferSettled                  // it has been sent, or never will be
+)
+
+// The tags of OutboxWrite, MailRequest and OutboxSearch. Each has only one.
+const (
+	offerReportsTag     Tag = 1
+	includesWaitlistTag Tag = 1
+	onlyWaitlistTag     Tag = 1
+)
+
+func offerReportFields(c *Codec, r *OfferReport) {
+	c.User(&r.Customer)
+	c.Event(&r.Event)
+	c.Time(&r.Expires)
+	Integer(c, &r.State, int(OfferSettled))
 }
 
 // OutboxMove deletes or moves the record From. It does nothing if that no longer exists, so it can be repeated.
@@ -127,6 +160,13 @@ func OutboxWriteFields(c *Codec, w *OutboxWrite) {
 		c.Uint(&r.Topic)
 		Text(c, &r.Data, maxOutboxDataBytes)
 	})
+
+	list := c.Tagged()
+	if list.Field(offerReportsTag, len(w.Offers) > 0) {
+		List(c, &w.Offers, dems.MaxPage, minUserBytes, offerReportFields)
+		c.Check(len(w.Offers) > 0, "an empty list of offers")
+	}
+	list.End()
 }
 
 // MailRequest is the payload of dems.QueueMail. It adds a record with Topic and Data for the command's customer. Without
@@ -135,6 +175,8 @@ type MailRequest struct {
 	Event        dems.EventKey
 	Topic        uint64
 	Data, Shared string
+	// IncludesWaitlist adds the guests who are on the waiting list or have an offer. It needs feature level 11.
+	IncludesWaitlist bool
 }
 
 // MailRequestFields encodes or decodes a MailRequest.
@@ -143,6 +185,12 @@ func MailRequestFields(c *Codec, r *MailRequest) {
 	c.Uint(&r.Topic)
 	Text(c, &r.Data, maxOutboxNoteBytes)
 	Text(c, &r.Shared, maxOutboxSharedBytes)
+
+	list := c.Tagged()
+	if list.Field(includesWaitlistTag, r.IncludesWaitlist) && c.reading {
+		r.IncludesWaitlist = true
+	}
+	list.End()
 }
 
 // OutboxShare is the Data of a record in SharedLane.
@@ -169,13 +217,20 @@ type OutboxSearch struct {
 	After      OutboxKey
 	Containing string
 
-	// GuestsOf asks only for the Audience of an event.
-	GuestsOf dems.EventKey
+	// GuestsOf asks only for the Audience of an event. With OnlyWaitlist, which needs feature level 11, that consists of
+	// the guests who are on the waiting list or have an offer, instead of those with tickets.
+	GuestsOf     dems.EventKey
+	OnlyWaitlist bool
 }
 
 // OutboxSearchFields encodes or decodes *search. When c is decoding, it first sets *search to a new OutboxSearch.
 func OutboxSearchFields(c *Codec, search **OutboxSearch) {
 	s := pointee(c, search)
+	list := c.Tagged()
+	if list.Field(onlyWaitlistTag, s.OnlyWaitlist) && c.reading {
+		s.OnlyWaitlist = true
+	}
+	list.End()
 	Integer(c, &s.PerLane, dems.DefaultPage)
 	Integer(c, &s.Limit, dems.MaxPage)
 	OutboxKeyFields(c, &s.After)
@@ -192,7 +247,7 @@ type OutboxView struct {
 	Audience Audience
 }
 
-// Audience counts the customers who have tickets for an event, by whether they have a working address.
+// Audience counts an event's guests by whether they have a working address.
 type Audience struct {
 	Reachable, Unreachable int
 	UnreachableIDs         []dems.UserID // the first dems.MaxPage, in booking order
@@ -206,8 +261,8 @@ func OutboxViewFields(c *Codec, v *OutboxView) {
 	}
 	List(c, &v.Records, dems.MaxPage, minUserBytes, OutboxRecordFields)
 	c.Flag(&v.More)
-	Integer(c, &v.Audience.Reachable, dems.MaxCapacity)
-	Integer(c, &v.Audience.Unreachable, dems.MaxCapacity)
+	Integer(c, &v.Audience.Reachable, dems.MaxCapacity+dems.MaxWaiting)
+	Integer(c, &v.Audience.Unreachable, dems.MaxCapacity+dems.MaxWaiting)
 	List(c, &v.Audience.UnreachableIDs, dems.MaxPage, minUserBytes, (*Codec).User)
 }
 

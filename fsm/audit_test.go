@@ -61,6 +61,9 @@ func fullScenario(t *testing.T) scenario {
 		// 70 tickets don't fit into one leaf of a packed.Map, and are enough to be counted in seatCounts.foreign.
 		s.bookOrder("MTLC:school/trip", "gala*70"),
 		forceOutbox(cluster.OutboxRunning), s.mailToGuests("pan"),
+		// Ann gets an offer, whose email is unsent.
+		s.event("talk", 1, dems.Details{OfferSeconds: 3600}), s.bookOrder("dan/talk", "talk*1"),
+		s.seats(dems.JoinWaitlist, "ann", "talk*1"), s.event("talk", 2, dems.Details{}),
 	} {
 		s.want(dems.OK, command)
 	}

@@ -133,6 +133,7 @@ func (m *Machine) recordCommand(x *execution, position int, command *dems.Comman
 
 	case command.Op.IsInternal():
 		// Its payload may be personal data, which could never be erased from the history.
+		m.recordConsequences(position, applied)
 
 	case result.Replayed:
 		// It is a retry, and the first attempt was recorded.

@@ -1,11 +1,13 @@
 package fsm
 
 import (
+	"slices"
 	"time"
 
 	"dems"
 	"dems/cluster"
 	"dems/fsm/internal/packed"
+	"dems/internal/feature"
 )
 
 // operateOnContact executes any of the operations on contacts.
@@ -35,7 +37,7 @@ func (m *Machine) operateOnContact(command *dems.Command, result *dems.Result) d
 	case former == nil:
 		code = dems.ContactNotFound
 	case command.Op == dems.EraseContact:
-		result.Outcome, code = m.eraseContact(former, change.Before)
+		result.Outcome, code = m.eraseContact(command, former, change.Before)
 	default:
 		result.Outcome, code = m.markUndeliverable(former, change.Address)
 	}
@@ -144,7 +146,7 @@ func (m *Machine) markUndeliverable(c *contact, address string) (dems.Outcome, d
 }
 
 // eraseContact erases c. If before is set, it does so only if c is prunable.
-func (m *Machine) eraseContact(c *contact, before dems.Date) (dems.Outcome, dems.Code) {
+func (m *Machine) eraseContact(command *dems.Command, c *contact, before dems.Date) (dems.Outcome, dems.Code) {
 	if before != (dems.Date{}) {
 		m.reportWork(m.customer(c.id()).entries())
 		if !before.Valid() || !m.isPrunable(c, before) {
@@ -154,7 +156,46 @@ func (m *Machine) eraseContact(c *contact, before dems.Date) (dems.Outcome, dems
 
 	m.setContact(c.id(), nil)
 	m.readdressMail(c.id(), "")
+	if feature.Has(m.Level(), feature.ErasedWaits) {
+		m.endWaitsAndOffers(command)
+	}
 	return dems.Erased, dems.OK
+}
+
+// endWaitsAndOffers takes the customer of erasure off all waiting lists, and declines her offers, because nobody could
+// tell her of a seat. The history shows ordinary requests by the same user, so its readers need no other rule, and it
+// has no record of who was erased.
+func (m *Machine) endWaitsAndOffers(erasure *dems.Command) {
+	guest := m.customer(erasure.Customer)
+	if guest == nil {
+		return
+	}
+
+	var events []*event
+	for seatKey := range guest.waits().All() {
+		events = append(events, m.eventOf(seatKey))
+	}
+	for seatKey, h := range guest.holds().All() {
+		if h.offer {
+			events = append(events, m.eventOf(seatKey))
+		}
+	}
+	m.reportWork(len(events))
+	slices.SortFunc(events, compareEvents) // the keys contain event numbers, which differ between nodes
+
+	for _, e := range events {
+		f := cluster.Fact{Command: dems.Command{Time: erasure.Time, By: erasure.By, Customer: erasure.Customer, Event: e.key}}
+		if _, isWaiting := m.customer(erasure.Customer).wait(e); isWaiting {
+			f.Command.Op = dems.LeaveWaitlist
+			f.Result.Code = m.operateLeaveWaitlist(&f.Command, &f.Result)
+		} else {
+			f.Command.Op = dems.ReleaseHold
+			f.Result.Code = m.operateReleaseHold(&f.Command, &f.Result)
+		}
+		f.Effects = m.pending.effects
+		m.pending.effects = nil
+		m.pending.consequences = append(m.pending.consequences, f)
+	}
 }
 
 // isPrunable reports whether c can be erased as unused. before is the cutoff date: c must have been updated earlier,

@@ -95,6 +95,8 @@ const (
 	contactVersionsSeed
 	outboxSummarySeed
 	outboxRecordSeed
+
+	unsentOfferSeed uint64 = 60
 )
 
 // seedFor combines kind, which is one of the seeds above, with number, such as the tag of a record's owner. The hash of

@@ -56,8 +56,12 @@ type pendingFact struct {
 	regrouped     []dems.Regrouped  // parties that a new seating plan has split or joined
 	before        *dems.Details     // the previous dates, times and venue of a rescheduled event
 	holders       []dems.UserID     // the customers who have seats of that event
+	waitlist      []dems.UserID     // and those who wait for it
 	formerTickets uint32            // of the order that a putOrder has updated
 	dropsDrawing  bool              // a putPlan has removed the plan's drawing, explicitly or because it no longer fits
+
+	// consequences are whole facts, for an internal command, which has none of its own; see recordConsequences.
+	consequences []cluster.Fact
 }
 
 // copyTo completes f. It shares memory with p, so it must be encoded before p is reset.
@@ -68,6 +72,7 @@ func (p *pendingFact) copyTo(f *cluster.Fact) {
 	f.Regrouped = p.regrouped
 	f.Before = p.before
 	f.Holders = p.holders
+	f.Waitlist = p.waitlist
 	f.FormerTickets = p.formerTickets
 
 	if p.dropsDrawing {

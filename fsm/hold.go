@@ -110,6 +110,9 @@ func (m *Machine) unhold(e *event, h hold) {
 // forgetHold removes h from its customer, the timers and the digest, but leaves it in e.
 func (m *Machine) forgetHold(state *cityState, e *event, h hold) {
 	m.timers.ends.Delete(h.timer(e))
+	if h.offer {
+		m.forgetUnsentOffer(h.number)
+	}
 
 	c, home := m.openCustomer(m.customerOf(h.seat))
 	if !removeSeat(&c.openHoldsAndWaits().holds, e.seatKey(c.id), h) {

@@ -20,8 +20,8 @@ func (m *Machine) checkInternal(command *dems.Command) dems.Code {
 }
 
 // operateInternal executes an internal command, in place of Machine.operate. Each function that it calls must check
-// permissions itself. It must not add to m.pending, which would end up in the next command's record in the history. And
-// it must put no personal data into result, because results are stored for retries, where they cannot be erased.
+// permissions itself. Of m.pending, it must leave only consequences, or the rest would end up in the next command's fact.
+// And it must put no personal data into result, because results are stored for retries, where they cannot be erased.
 func (m *Machine) operateInternal(command *dems.Command, result *dems.Result) dems.Code {
 	switch command.Op {
 	case dems.PutContact, dems.EraseContact, dems.AddAccount, dems.MarkUndeliverable:
@@ -30,6 +30,20 @@ func (m *Machine) operateInternal(command *dems.Command, result *dems.Result) de
 		return m.writeOutbox(command, result)
 	case dems.QueueMail:
 		return m.queueMail(command, result)
+	case dems.RenewOffer:
+		return m.renewOffer(command, result)
 	}
 	return dems.MalformedRequest
+}
+
+// recordConsequences adds the facts for what the internal command at position has done to offers and waiting lists.
+func (m *Machine) recordConsequences(position int, applied *Applied) {
+	facts := m.pending.consequences
+	for i := range facts {
+		f := &facts[i]
+		f.ID.Offset = m.timedFacts + uint32(position)
+		m.timedFacts++ // the following commands are numbered after it
+		m.pending.effects = f.Effects
+		m.addFact(f, applied)
+	}
 }

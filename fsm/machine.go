@@ -40,7 +40,7 @@ type Machine struct {
 	request    seatRequest // see newRequest
 	idle       []uint32    // customers with custom IDs that were left with nothing; see forgetIdle
 	timedWork  int         // how many more holds and waits may end because their time is over
-	timedFacts uint32      // how many timed changes it has made; its commands are numbered after them
+	timedFacts uint32      // how many timed changes and consequences it has so far; the next command is numbered after them
 
 	buffers buffers
 }

@@ -306,8 +306,8 @@ func isDrawn(s model.State, id dems.PlanID) bool {
 	return slices.ContainsFunc(s.Contents().Plans, func(p *dems.Plan) bool { return p.ID == id && p.Drawing != nil })
 }
 
-// announce adds an event's previous date, times and venue to fact, and the customers with seats, if an update changes
-// them.
+// announce adds an event's previous date, times and venue to fact, and the customers who have seats or wait, if an
+// update changes them.
 func (m *modelMachine) announce(fact *cluster.Fact) {
 	appointment := func(d dems.Details) dems.Details {
 		return dems.Details{Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime, Date: d.Date, EndDate: d.EndDate}
@@ -318,6 +318,11 @@ func (m *modelMachine) announce(fact *cluster.Fact) {
 	if before != appointment(shownDetails(fact.Result.Event)) {
 		fact.Before = &before
 		fact.Holders = distinct(takenAt(m.former, event), func(seat dems.Seat) dems.UserID { return seat.Customer })
+		if m.has(feature.WaitingListMail) {
+			for _, w := range readAsManager(m.former, dems.Command{Op: dems.ListWaitlist, Event: event, Limit: dems.MaxPage}).Waits {
+				fact.Waitlist = append(fact.Waitlist, w.Customer)
+			}
+		}
 	}
 }
 

@@ -23,6 +23,7 @@ type outboxTable struct {
 	byKey   btree.Map[string, *cluster.OutboxRecord] // see queueKey
 	byTopic btree.Map[string, *cluster.OutboxRecord] // see topicKey; lacks cluster.SharedLane
 	counts  [cluster.OutboxLanes]int
+	offers  btree.Map[uint64, unsentOffer] // by the number of the hold
 }
 
 // outboxSummary is the part of the outbox that is stored apart from its records.
@@ -100,13 +101,19 @@ func (t *outboxTable) insert(r *cluster.OutboxRecord) {
 
 // copy returns a table that shares memory with t, copy on write.
 func (t *outboxTable) copy() outboxTable {
-	return outboxTable{outboxSummary: t.outboxSummary, byKey: *t.byKey.Copy(), byTopic: *t.byTopic.Copy(), counts: t.counts}
+	return outboxTable{
+		outboxSummary: t.outboxSummary, byKey: *t.byKey.Copy(), byTopic: *t.byTopic.Copy(), counts: t.counts, offers: *t.offers.Copy(),
+	}
 }
 
 func (t *outboxTable) recompute(p *pace) (total sum) {
 	total.add(t.hash())
 	for _, r := range t.byKey.Scan {
 		total.add(outboxRecordHash(r))
+		p.count()
+	}
+	for _, u := range t.offers.Scan {
+		total.add(u.hash())
 		p.count()
 	}
 	return total
@@ -188,7 +195,7 @@ func (m *Machine) checkOutbox() error {
 	if users.Len() > 0 || counts != t.counts || t.byTopic.Len() != t.byKey.Len()-counts[cluster.SharedLane] || t.version > m.index {
 		return broken("the outbox of version %d is miscounted, or too new", t.version)
 	}
-	return nil
+	return m.checkUnsentOffers()
 }
 
 func (o *snapshotWriter) writeOutbox(t *outboxTable) {

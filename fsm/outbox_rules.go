@@ -7,6 +7,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm/internal/packed"
+	"dems/internal/feature"
 )
 
 // writeOutbox applies a cluster.OutboxWrite, with which a front end queues messages and records its delivery attempts.
@@ -18,7 +19,7 @@ func (m *Machine) writeOutbox(command *dems.Command, result *dems.Result) dems.C
 	switch {
 	case command.By != dems.UserID{}: // only a front end may send it, on its own behalf
 		return dems.ForbiddenRole
-	case err != nil:
+	case err != nil, len(write.Offers) > 0 && !feature.Has(m.Level(), feature.ExtendedOffers): // 0.12.0 can't decode those
 		return dems.MalformedRequest
 	case !write.IsForced && write.Head.Revision != m.outbox.head.Revision:
 		return dems.PreconditionFailed
@@ -45,6 +46,9 @@ func (m *Machine) writeOutbox(command *dems.Command, result *dems.Result) dems.C
 			}
 		}
 	})
+	for _, report := range write.Offers {
+		m.reportOffer(report)
+	}
 	result.Outcome = dems.Updated
 	return dems.OK
 }
@@ -84,7 +88,7 @@ func (m *Machine) queueMail(command *dems.Command, result *dems.Result) dems.Cod
 	isForAll := command.Customer == dems.UserID{}
 	e := m.eventIfValid(request.Event)
 	switch {
-	case err != nil:
+	case err != nil, request.IncludesWaitlist && !feature.Has(m.Level(), feature.WaitingListMail): // 0.12.0 can't decode that
 		return dems.MalformedRequest
 	case !command.By.IsManager():
 		return dems.ForbiddenRole
@@ -103,7 +107,7 @@ func (m *Machine) queueMail(command *dems.Command, result *dems.Result) dems.Cod
 		Topic: request.Topic, Added: instant(milliseconds(command.Time)), Data: request.Data,
 	}
 	if isForAll {
-		result.Outcome, result.Count = dems.Created, m.addMailForGuests(e, record, request.Shared)
+		result.Outcome, result.Count = dems.Created, m.addMailForGuests(e, record, &request)
 		return dems.OK
 	}
 
@@ -120,22 +124,30 @@ func (m *Machine) queueMail(command *dems.Command, result *dems.Result) dems.Cod
 
 // addMailForGuests adds a copy of record for each guest of e who has an address. That includes undeliverable addresses,
 // which a manager may correct. reachable does not count those.
-func (m *Machine) addMailForGuests(e *event, record cluster.OutboxRecord, shared string) (reachable uint32) {
+func (m *Machine) addMailForGuests(e *event, record cluster.OutboxRecord, request *cluster.MailRequest) (reachable uint32) {
 	m.reportWork(e.bookings.Len())
+	groups := []iter.Seq2[dems.UserID, *contact]{m.guestContacts(e)}
+	if request.IncludesWaitlist {
+		m.reportWork(e.holds.Len() + e.waits.Len())
+		groups = append(groups, m.waitingContacts(e))
+	}
+
 	var guests []dems.UserID
-	for guest, c := range m.guestContacts(e) {
-		if c != nil && c.email() != "" {
-			guests = append(guests, guest)
-		}
-		if c.isReachable() {
-			reachable++
+	for _, group := range groups {
+		for guest, c := range group {
+			if c != nil && c.email() != "" {
+				guests = append(guests, guest)
+			}
+			if c.isReachable() {
+				reachable++
+			}
 		}
 	}
 	if len(guests) == 0 {
 		return 0
 	}
 
-	share := cluster.OutboxShare{Event: dems.EventCaption{Event: e.key, Caption: e.caption()}, Data: shared}
+	share := cluster.OutboxShare{Event: dems.EventCaption{Event: e.key, Caption: e.caption()}, Data: request.Shared}
 	m.changeOutbox(func(*outboxTable) {
 		record.Share = m.addMail(cluster.OutboxRecord{
 			OutboxKey: cluster.OutboxKey{Lane: cluster.SharedLane}, Users: uint64(len(guests)), Added: record.Added,
@@ -177,12 +189,37 @@ func (m *Machine) guestContacts(e *event) iter.Seq2[dems.UserID, *contact] {
 	}
 }
 
+// waitingContacts is like guestContacts for the customers who have an offer for e, and then those on its waiting list.
+// None of them has a ticket for e.
+func (m *Machine) waitingContacts(e *event) iter.Seq2[dems.UserID, *contact] {
+	return func(yield func(dems.UserID, *contact) bool) {
+		visit := func(of seat) bool {
+			m.pace.count()
+			guest := m.userOf(of)
+			c, _ := m.contacts.find(guest)
+			return yield(guest, c)
+		}
+
+		for _, h := range e.holds.All() {
+			if h.offer && !visit(h.seat) {
+				return
+			}
+		}
+		for _, w := range e.waits.All() {
+			if !visit(w.seat()) {
+				return
+			}
+		}
+	}
+}
+
 func (c *contact) isReachable() bool { return c != nil && c.email() != "" && !c.undeliverable }
 
 // readdressMail updates the unsent messages of customer after a change to the contact. If address is empty, it was
 // erased, and the messages are deleted. Otherwise it was corrected or confirmed, and those that had failed return to
 // the waiting lane, to be sent without delay.
 func (m *Machine) readdressMail(customer dems.UserID, address string) {
+	m.readdressOffers(customer, address)
 	for _, r := range m.outbox.recordsOf(customer) {
 		if address == "" || r.Lane > cluster.WaitingLane { // the later lanes are refused and undeliverable
 			move := cluster.OutboxMove{From: r.OutboxKey, Deletes: address == "", Lane: cluster.WaitingLane, Topic: r.Topic}

@@ -15,7 +15,7 @@ const outboxPageBytes = 128 << 10
 // PerLane records of each lane (queue) of messages.
 func (m *Machine) viewOutbox(search *cluster.OutboxSearch) (view cluster.OutboxView, version uint64) {
 	if search.GuestsOf != (dems.EventKey{}) {
-		return cluster.OutboxView{Audience: m.audienceOf(search.GuestsOf)}, max(m.catalogue.lastTouched(), m.contacts.changed)
+		return cluster.OutboxView{Audience: m.audienceOf(search)}, max(m.catalogue.lastTouched(), m.contacts.changed)
 	}
 
 	view = cluster.OutboxView{Head: m.outbox.head, Counts: m.outbox.counts}
@@ -53,15 +53,19 @@ func (m *Machine) outboxPage(search *cluster.OutboxSearch, lastLane cluster.Outb
 	return page, false
 }
 
-// audienceOf counts the guests of the event with key who can and cannot be reached by email, and lists the first of
-// those who cannot.
-func (m *Machine) audienceOf(key dems.EventKey) (audience cluster.Audience) {
-	e := m.eventIfValid(key)
+// audienceOf counts the guests in search who can and cannot be reached by email, and lists the first of those who
+// cannot.
+func (m *Machine) audienceOf(search *cluster.OutboxSearch) (audience cluster.Audience) {
+	e := m.eventIfValid(search.GuestsOf)
 	if e == nil {
 		return audience
 	}
 
-	for guest, c := range m.guestContacts(e) {
+	guests := m.guestContacts(e)
+	if search.OnlyWaitlist {
+		guests = m.waitingContacts(e)
+	}
+	for guest, c := range guests {
 		if c.isReachable() {
 			audience.Reachable++
 			continue
@@ -77,6 +81,9 @@ func (m *Machine) audienceOf(key dems.EventKey) (audience cluster.Audience) {
 // stepsOfOutbox estimates the cost of search; see steps.go.
 func (m *Machine) stepsOfOutbox(search *cluster.OutboxSearch) int {
 	if e := m.eventIfValid(search.GuestsOf); e != nil {
+		if search.OnlyWaitlist {
+			return 1 + e.holds.Len() + e.waits.Len()
+		}
 		return 1 + e.bookings.Len()
 	}
 	if search.Containing != "" {

@@ -28,7 +28,7 @@ func expectOutline(t testing.TB, data []byte, cities dems.Cities) {
 func machinesOfEachKind(t *testing.T) []*Machine {
 	return []*Machine{
 		smallMachine(t), level2Machine(t), level3Machine(t), orderMachine(t), hallMachine(t), typedMachine(t),
-		contactMachine(t), outboxMachine(t),
+		contactMachine(t), outboxMachine(t), unsentOfferMachine(t),
 	}
 }
 
@@ -41,8 +41,8 @@ func TestMachinesOfEachKindHaveEveryKindOfRecord(t *testing.T) {
 		}
 	}
 
-	for kind := headBlock; kind < blockKindCount; kind++ {
-		if counts[kind] == 0 && kind != trailerKind {
+	for kind, take := range newSnapshotReader(nil, dems.DefaultCities()).take {
+		if counts[kind] == 0 && take != nil {
 			t.Errorf("no machine has a record of kind %d", kind)
 		}
 	}

@@ -156,7 +156,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 }
 
 // noteRescheduling checks whether next changes the dates, the times or the venue of e. If so, it adds their previous
-// values and the customers who have seats to the pending fact.
+// values and the customers who have seats or wait for them to the pending fact.
 func (m *Machine) noteRescheduling(e *event, next *attributes) {
 	before := e.appointment()
 	if !feature.Has(m.Level(), feature.Catalogue) || before == next.appointment() {
@@ -166,5 +166,10 @@ func (m *Machine) noteRescheduling(e *event, next *attributes) {
 	m.pending.before = new(before)
 	for number := range m.holdersOf(e) {
 		m.pending.holders = append(m.pending.holders, m.customers.at(number).id)
+	}
+	if feature.Has(m.Level(), feature.WaitingListMail) {
+		for _, w := range e.waits.All() {
+			m.pending.waitlist = append(m.pending.waitlist, m.userOf(w.seat()))
+		}
 	}
 }

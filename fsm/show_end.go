@@ -80,10 +80,11 @@ func (c *catalogue) offsetsOf(zone string) cluster.ZoneOffsets {
 	return cluster.ZoneOffsets{}
 }
 
-// Zones returns the time zones of the cities, the offsets that the state has, and whether closeAtEnd needs them. The
-// caller must not change them.
+// Zones returns the time zones of the cities, the offsets that the state has, and whether closeAtEnd or the
+// extension of offers needs them. The caller must not change them.
 func (s *state) Zones() (zones []dems.CityZone, offsets []cluster.ZoneOffsets, areNeeded bool) {
-	return s.catalogue.zones, s.catalogue.offsets, s.catalogue.settings.ClosesAtEnd()
+	extendsOffers := feature.Has(s.Level(), feature.ExtendedOffers) && s.outbox.head.Mode.Collects()
+	return s.catalogue.zones, s.catalogue.offsets, s.catalogue.settings.ClosesAtEnd() || extendsOffers
 }
 
 // showEnd is the local time at which an event ends. Only events without a closing time of their own have one. Being

@@ -107,7 +107,9 @@ const (
 	contactBlock
 	outboxSummaryBlock
 	outboxRecordBlock
-	blockKindCount
+
+	unsentOfferBlock blockKind = 50 // of level 11; the kinds directly before it are unused
+	blockKindCount             = unsentOfferBlock + 1
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -175,4 +177,5 @@ func writeBlocks(out *snapshotWriter, m *state) {
 	}
 	out.writeContacts(&m.contacts)
 	out.writeOutbox(&m.outbox)
+	out.writeUnsentOffers(&m.outbox)
 }

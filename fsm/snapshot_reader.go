@@ -93,6 +93,7 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 		contactBlock:           in.takeContact,
 		outboxSummaryBlock:     in.takeOutboxSummary,
 		outboxRecordBlock:      in.takeOutboxRecord,
+		unsentOfferBlock:       in.takeUnsentOffer,
 	}
 	return in
 }
@@ -171,7 +172,7 @@ func (in *snapshotReader) readBlock() (blockKind, error) {
 	if kind == trailerKind {
 		return kind, nil
 	}
-	if kind < headBlock || kind >= blockKindCount || kind < in.kind {
+	if kind >= blockKindCount || in.take[kind] == nil || kind < in.kind {
 		return 0, bad("a block of kind %d after one of kind %d", kind, in.kind)
 	}
 	if err := in.read(head[1:]); err != nil {

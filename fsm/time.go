@@ -218,8 +218,8 @@ func (m *Machine) openSales(since confirmedTime, applied *Applied) {
 	}
 }
 
-// end releases the hold or closes the waiting list that due refers to, and completes fact. It reports false if that
-// hold or list does not exist.
+// end releases or extends the hold, or closes the waiting list, that due refers to, and completes fact. It reports false
+// if that hold or list does not exist.
 func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 	e := m.events.Get(due.event)
 	if e == nil {
@@ -235,6 +235,11 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 	h, found := e.holds.Get(due.hold)
 	if !found {
 		return false
+	}
+
+	if m.extendDueOffer(e, h, fact) {
+		m.timedWork--
+		return true
 	}
 
 	groups := m.endingWith(e, h)

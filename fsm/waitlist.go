@@ -217,6 +217,7 @@ func (m *Machine) seatParty(e *event, w wait) dems.SeatEffect {
 	offer := m.newHold(w.seat(), seats, m.inSeconds(e.offerSeconds()))
 	offer.offer = true
 	m.hold(e, offer, places)
+	m.noteNewOffer(e, offer)
 	effect.Outcome, effect.Expires = dems.Held, instant(offer.expires)
 	effect.Places, effect.Split = m.shownPlaces(e, places)
 	return effect

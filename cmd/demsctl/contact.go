@@ -13,6 +13,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
+	"dems/internal/feature"
 	"dems/internal/program/commandline"
 )
 
@@ -219,7 +220,8 @@ func contactEraseCommand(p *cli.Program) *cobra.Command {
 news about them will not arrive, and the customer can no longer sign in by email to see them. In a
 terminal, the command asks for confirmation.
 
-The command warns if the customer has waiting-list entries, holds or bookings, but does not end them.`,
+The customer's waiting-list entries and offers end with the erasure (from feature level 11 on). The
+command warns about anything that remains, such as holds and bookings.`,
 		Example: "  demsctl --user TORM2345 contact erase TORC:48213",
 	}
 	yes := command.Flags().Bool("yes", false, "do not ask for confirmation")
@@ -257,6 +259,10 @@ The command warns if the customer has waiting-list entries, holds or bookings, b
 // prevent the erasure.
 func leftoverWarnings(ctx context.Context, api *client.Client, customer dems.UserID) (warnings []string) {
 	listCommand := "demsctl schedule --customer " + customer.String()
+	// Without the level, it is safer to warn about too much.
+	registry, err := api.Registry(ctx)
+	endsWaits := err == nil && feature.Has(registry.Level, feature.ErasedWaits)
+
 	var waits, holds, bookings int
 	for after, hasMore := "", true; hasMore; {
 		page, err := api.BrowseSchedule(ctx, customer, after, dems.MaxPage)
@@ -264,13 +270,17 @@ func leftoverWarnings(ctx context.Context, api *client.Client, customer dems.Use
 			return []string{"could not check for waiting-list entries and bookings; to see them, run " + listCommand}
 		}
 		waits += len(page.Waits)
-		holds += len(page.Holds)
+		for _, hold := range page.Holds {
+			if !hold.Offer || !endsWaits {
+				holds++
+			}
+		}
 		bookings += len(page.Bookings)
 		after = page.Next
 		hasMore = after != ""
 	}
 
-	if waits > 0 {
+	if waits > 0 && !endsWaits {
 		warnings = append(warnings, fmt.Sprintf("the customer is on %s, and can get seats without being told; "+
 			"to prevent that, use demsctl waitlist leave", cli.Count(waits, "waiting list")))
 	}

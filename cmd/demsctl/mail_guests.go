@@ -34,7 +34,7 @@ func mailWriteCommand(p *cli.Program) *cobra.Command {
 		Short: "Send a message to everybody who has a ticket for an event",
 		Long: `Send a plain-text message to everybody who has a ticket for an event. Only managers in the event's
 city can do this. The command first shows how many guests it can reach, and asks for confirmation.
-The waiting list does not get the message.`,
+With --include-waitlist, the guests who are on the waiting list or have an offer get it, too.`,
 		Example: "  demsctl --user TORM2345 mail write play/TOR:gala --subject Parking --text 'Use the north gate.' --dry-run",
 	}
 	var letter client.Letter
@@ -45,6 +45,7 @@ The waiting list does not get the message.`,
 	for _, name := range []string{"subject", "text", "idempotency-key"} {
 		commandline.KeepQuotes(flags.Lookup(name))
 	}
+	flags.BoolVar(&letter.IncludeWaitlist, "include-waitlist", false, "also write to the waiting list (needs feature level 11)")
 	file := flags.String("file", "", "read the text from this `file`, or from standard input if it is -")
 	dryRun := flags.Bool("dry-run", false, "only show how many guests would get the message")
 	yes := flags.Bool("yes", false, "do not ask for confirmation")
@@ -54,9 +55,15 @@ The waiting list does not get the message.`,
 			return err
 		}
 		audience, err := api.Audience(ctx, event)
+		if err == nil && letter.IncludeWaitlist {
+			audience = audience.WithWaitlist()
+		}
 		switch {
 		case err != nil:
 			return err
+		case letter.IncludeWaitlist && audience.Waitlist == nil:
+			return &client.Error{Code: dems.UpgradeRequired, Detail: "Writing to the waiting list needs feature level 11. " +
+				"Omit --include-waitlist, or ask an operator to run demsctl cluster upgrade."}
 		case *dryRun:
 			return p.EmitText(audience.Body, func(page io.Writer) { fmt.Fprintln(page, describeAudience(audience)) })
 		case !isMailOn(audience) || audience.Finished: // the request fails, and says why
@@ -128,8 +135,9 @@ func mailUntoldCommand(p *cli.Program) *cobra.Command {
 removed. Refused messages are retried until their event ends. An undeliverable one is sent when you
 correct the guest's address. Guests without an address have no messages, so they are not listed.
 
-A "missed" message is an offer that expired before it could be sent. The guest is no longer on the
-waiting list, and will never get that message, so you need to contact them.`,
+A "missed" message is an offer that expired before it could be sent, because the address was refused
+or the offer could not be extended any further. The guest is no longer on the waiting list, and will
+never get that message, so you need to contact them.`,
 		Example: "  demsctl --user TORM2345 mail untold play/TOR:gala",
 		Args:    cobra.MaximumNArgs(2),
 		RunE: func(command *cobra.Command, arguments []string) (err error) {

@@ -27,8 +27,12 @@ func describeAudience(audience *client.Audience) string {
 	}
 
 	text := fmt.Sprintf("%s will get a message, and %d can't be reached.%s", cli.Count(audience.Recipients, "guest"), audience.Unreachable, when)
-	if audience.Waiting > 0 {
+	switch {
+	case audience.Waiting == 0:
+	case audience.Waitlist == nil:
 		text += " " + cli.DescribeUntold(audience.Waiting)
+	default:
+		text += fmt.Sprintf(" To include %s on the waiting list, pass --include-waitlist.", cli.Count(audience.Waiting, "guest"))
 	}
 	return text
 }
@@ -75,6 +79,7 @@ func previewUpdate(ctx context.Context, p *cli.Program, api *client.Client, aske
 		return err
 	}
 
+	audience = audience.WithWaitlist()
 	sentence := describeMove(*audience)
 	if !reschedules(asked, &found.Event.Details) {
 		audience = &client.Audience{State: audience.State}

@@ -56,7 +56,7 @@ func (d mailDesk) expect(line, says, omits string) {
 	}
 }
 
-func TestPreviewsSayThatTheWaitingListIsNotTold(t *testing.T) {
+func TestPreviewsSayThatTheWaitingListIsNotToldAtLevel10(t *testing.T) {
 	const untold = "2 guests on the waiting list"
 	d := newWaitingList(t)
 
@@ -70,6 +70,27 @@ func TestPreviewsSayThatTheWaitingListIsNotTold(t *testing.T) {
 	if !strings.Contains(got, untold) {
 		t.Errorf("want %q in the preview of an import:\n%s", untold, got)
 	}
+}
+
+func TestWaitingListIsToldFromLevel11On(t *testing.T) {
+	const write, all, untold = "mail write seminar/TOR:a --text Hello", "3 guests will get a message", "will not be told"
+	d := newWaitingList(t)
+	wantRun(t, d.getenv, "", cli.ExitRefused, splitWords(write+" --include-waitlist --dry-run")...)
+	d.run("cluster upgrade --yes")
+
+	d.expect("event add seminar/TOR:a --date 2099-12-30 --dry-run", all, untold)
+	d.expect(write+" --dry-run", "--include-waitlist", all)
+	d.expect(write+" --include-waitlist --dry-run", all, "--include-waitlist")
+	d.expect(write+" --include-waitlist --yes", "Queued: 3", untold)
+	got := wantRun(t, d.getenv, "event,venue\nseminar/TOR:a,West\n", cli.ExitDone, "import", "-", "--dry-run")
+	if !strings.Contains(got, all) || strings.Contains(got, untold) {
+		t.Errorf("want %q in the preview of an import:\n%s", all, got)
+	}
+
+	d.run("event add seminar/TOR:a --venue West")
+	d.expect("changes", "TORC:3 was on the waiting list", "does not show")
+	d.expect("contact erase TORC:2", "Erased", "warning")
+	d.expect("schedule --customer TORC:3 -o json", `"offer":true`, "position") // the offer has gone to the next in line
 }
 
 func TestPreviewsPromiseNoMessageAboutTheSpellingOfAVenue(t *testing.T) {

@@ -142,6 +142,7 @@ func describeCluster(c Cluster, names *knownCatalogue) func(context.Context) (de
 		}
 
 		state.Cities, err = c.FreshCities(ctx)
+		state.Level = uint8(c.Standing().Level) // current, because the catalogue has just been read
 		return state.Catalogue, err
 	}
 }

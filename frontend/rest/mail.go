@@ -148,7 +148,14 @@ func (m *mailRoutes) audience(ctx context.Context, x *exchange) error {
 }
 
 func (m *mailRoutes) write(ctx context.Context, x *exchange) error {
-	return m.queue(ctx, x, x.body.(*outbox.Letter).Command)
+	letter := x.body.(*outbox.Letter)
+	return m.queue(ctx, x, func(event dems.EventKey) (dems.Command, error) {
+		command, err := letter.Command(event)
+		if err == nil && letter.IncludeWaitlist {
+			err = m.outbox.CheckWaitlistMail(ctx)
+		}
+		return command, err
+	})
 }
 
 // resendBody is the body of a request to resend tickets.

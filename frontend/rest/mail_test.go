@@ -55,6 +55,25 @@ func TestOnlyTheAudienceOfARemovalIncludesTheWaitingList(t *testing.T) {
 	s.expect(400, "GET"+gala+"/audience?for=party", "", "malformed_request")
 }
 
+func TestWaitingListRulesOfLevel11(t *testing.T) {
+	const letter = `{"text":"Hello","includeWaitlist":true}`
+	s, _ := newMailSite(t)
+	s.expect(200, "PUT"+gala, `{"capacity":2}`)
+	s.expect(201, "PUT /v1/customers/TORC:g3/contact", `{"email":"g3@example.org"}`)
+	s.create("waits", "TORC:g3", "seminar/TOR:gala")
+	s.expect(200, "GET"+gala+"/audience", "", `"waiting":1`, lacks("waitlist"))
+	s.with("Idempotency-Key", "k").expect(409, writeToGala, letter, "upgrade_required")
+
+	s.expect(200, "POST /v1/cluster/upgrade", "")
+	s.expect(200, "GET"+gala+"/audience", "", `"waitlist":{"recipients":1,"unreachable":0,"unreachableIDs":[]}`)
+	s.with("Idempotency-Key", "k").expect(202, writeToGala, letter, `"recipients":2`)
+	s.expect(200, "PUT"+gala, `{"venue":"Cellar"}`)
+	s.as("TORC:g3").expect(200, "GET /v1/changes", "", `"holders":[],"waitlist":["TORC:g3"]`)
+
+	s.as("TORC:g3").expect(200, "DELETE /v1/customers/TORC:g3/contact", "")
+	s.expect(200, "GET"+gala, "", `"waiting":0`)
+}
+
 // TestRoles covers the roles without a user ID.
 func TestWhoMayMailGuests(t *testing.T) {
 	s, _ := newMailSite(t)

@@ -14,9 +14,9 @@ import (
 // otherRecordsAdvice selects the advice that other contacts may have the same address.
 const otherRecordsAdvice = "[data-key=records]"
 
-// failWaits is a script that keeps waiting-list entries from being ended, until window.fetch is set to realFetch.
+// failWaits is a script that keeps the page from ending waiting-list entries.
 const failWaits = `(() => {
-  window.realFetch = fetch;
+  const realFetch = fetch;
   window.fetch = (url, ...rest) => String(url).includes('/waits/') ? Promise.reject(new TypeError()) : realFetch(url, ...rest);
 })()`
 
@@ -72,12 +72,7 @@ func TestGuestErasureEndsWaits(t *testing.T) {
 		}
 		w.auditGuestScreen("15-erase-seats")
 
-		w.runScript(failWaits)
-		w.click("Yes, erase them")
-		w.has(1, "[role=alert]")
-		s.manage(http.MethodGet, "/v1/customers/TORC:ann/contact", "") // it still exists
-
-		w.runScript(`window.fetch = realFetch`)
+		w.runScript(failWaits) // the erasure itself ends them
 		w.click("Yes, erase them")
 		w.has(1, "#email")
 		w.shows("Other records may also have your address")
@@ -94,8 +89,8 @@ func TestGuestErasureEndsWaits(t *testing.T) {
 		s.manage(http.MethodPost, "/v1/customers/TORC:eve/bookings", `{"eventType":"seminar","eventID":"TOR:eoffered"}`)
 		w.click("Yes, erase them")
 		w.has(1, "[role=alert]")
-		w.has(1, ".commitments li")
-		expectCommitments(t, s.manage, "TORC:eve", "paid offered")
+		w.has(2, ".commitments li") // the new booking, and the waiting-list entry
+		expectCommitments(t, s.manage, "TORC:eve", "paid waiting offered")
 
 		w.click("Yes, erase them")
 		w.has(1, "#email")
@@ -103,6 +98,7 @@ func TestGuestErasureEndsWaits(t *testing.T) {
 	})
 }
 
+// The proxy's cluster is at level 10, where the console has to end the waiting-list entries before an erasure.
 func TestManagerEndsCommitments(t *testing.T) {
 	t.Parallel()
 	browser := startBrowser(t)

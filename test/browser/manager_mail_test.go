@@ -90,6 +90,9 @@ func awaitMessages(t *testing.T, server *testmail.Server, want int, address, tex
 // threeOfFourReached counts every guest who has an address, which Dev doesn't.
 const threeOfFourReached = "3 guests will get an email. 1 guest can’t be reached"
 
+// reachedWithWaitlist adds Eve, who has an address, and Fay and Gus, who don't.
+const reachedWithWaitlist = "4 guests will get an email. 3 guests can’t be reached"
+
 func managerImportsRecipients(w *window, server *testmail.Server) {
 	w.click("Import")
 	w.has(1, ".dropzone")
@@ -131,19 +134,20 @@ func managerWritesToGuests(w *window, server *testmail.Server) {
 	w.clickOn(calendarEvent)
 	w.click("Email the guests")
 	w.showsIn("[data-key=reach]", threeOfFourReached)
-	w.showsIn("[data-key=reach]", "3 guests on the waiting list won’t get an email")
-	w.has(1, "[data-do=saveWaitlist]")
+	w.clickOn("[name=includeWaitlist]")
+	w.showsIn("[data-key=reach]", reachedWithWaitlist)
 	w.fill("#messageText", text)
 	w.click("Send…")
 	w.auditLayouts("mail-message", "[data-do=confirm]")
 	w.doubleClick("[data-do=confirm]")
-	w.shows("will be sent to 3 guests")
+	w.shows("will be sent to 4 guests")
 	w.waitUntil(`messageText.value === ''`)
 
-	w.has(3, unsentEmails+" li") // Dev, and both of Cleo's messages
+	w.has(5, unsentEmails+" li") // Dev, Fay and Gus, and both of Cleo's messages
 	w.showsIn(unsentEmails, "Dev Evans")
 	w.lacks("TORC:")
 	awaitMessages(w.t, server, 1, "ada@example.org", text)
+	awaitMessages(w.t, server, 1, "eve@example.org", text)
 	w.click("Back")
 }
 
@@ -173,8 +177,8 @@ func managerCorrectsVenue(w *window) {
 	w.fill("[name=venue]", "Old  Kiln (East)")
 	w.showsIn("[data-key=effect]", "nobody will get an email")
 	w.fill("[name=venue]", "Old kiln (west)")
-	w.showsIn("[data-key=effect]", threeOfFourReached)
-	w.showsIn("[data-key=effect]", "and those on the waiting list")
+	w.showsIn("[data-key=effect]", reachedWithWaitlist)
+	w.lacks("those on the waiting list")
 	w.click("Discard")
 }
 
@@ -192,7 +196,7 @@ func managerPreviewsNews(w *window) {
 	w.clickOn(calendarEvent)
 
 	w.click("Postpone")
-	w.showsIn("[data-key=effect]", threeOfFourReached)
+	w.showsIn("[data-key=effect]", reachedWithWaitlist)
 	w.auditLayouts("mail-postpone", "[data-key=effect]")
 	w.click("Discard")
 

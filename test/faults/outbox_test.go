@@ -143,11 +143,26 @@ func TestMessagesWaitVisiblyForASenderAndArriveInOrder(t *testing.T) {
 	s.Start("fe1") // without a mail server
 	s.WaitHealthy(harness.ReadyDeadline)
 
+	// Wanda gets an offer of two seconds, which must outlast the outage.
+	for _, line := range []string{
+		"event add seminar/TOR:talk --date 2099-12-01 --capacity 1 --offer-seconds 2", "book seminar/TOR:talk --customer TORC:first",
+		"contact put TORC:wanda --email wanda@example.org", "waitlist join seminar/TOR:talk --customer TORC:wanda",
+		"event add seminar/TOR:talk --capacity 2",
+	} {
+		s.expect(exitOK, byManager+line, "")
+	}
+	harness.Eventually(t, mailDeadline, "an extension of the offer", func() error {
+		if got := s.Try("changes"); !strings.Contains(got.Stdout, "extendOffer") {
+			return fmt.Errorf("got %v", got)
+		}
+		return nil
+	})
+
 	for _, edit := range []string{"--date 2099-12-02", "--date 2099-12-03", "--venue Cellar"} {
 		s.expect(exitOK, byManager+"event add seminar/TOR:gala "+edit, "")
 	}
 	s.expect(exitOK, byManager+"mail untold seminar/TOR:gala", "TORC:gala-1")
-	awaitMailStatus(&s.Cluster, `"waiting":2,`)
+	awaitMailStatus(&s.Cluster, `"waiting":3,`)
 	s.expect(exitOK, byManager+"mail write seminar/TOR:gala --subject Sorry --text Hello --yes", "Queued: 2")
 
 	s.Kill("fe1")
@@ -164,6 +179,9 @@ func TestMessagesWaitVisiblyForASenderAndArriveInOrder(t *testing.T) {
 	}
 	if want := []string{"New date and venue true", "Sorry false"}; !slices.Equal(got, want) {
 		t.Errorf("got the messages %q, want %q", got, want)
+	}
+	if !slices.ContainsFunc(s.server.Messages(), func(m testmail.Message) bool { return m.To == "wanda@example.org" }) {
+		t.Error("Wanda has not got her offer")
 	}
 }
 

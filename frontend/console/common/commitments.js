@@ -12,7 +12,11 @@ import {keyOf, labelled} from './words.js';
 /** goneCodes mean that there was nothing left to end, for example because an earlier response was lost. */
 const goneCodes = ['not_waiting', 'not_held', 'not_booked', 'order_not_found'];
 
+/** erasedWaitsLevel is the feature level from which an erasure itself ends waiting-list entries and offers. */
+const erasedWaitsLevel = 11;
+
 /** @typedef {{path: string, label: string}} Commitment A DELETE request for its path ends it. */
+/** @typedef {{seats: boolean, waits: boolean}} Wanted Which lists of Commitments to end. */
 
 /**
  * Commitments lists a customer's waiting-list entries, holds and bookings, and ends them. It needs no Action, because
@@ -49,17 +53,25 @@ export class Commitments {
   }
 
   /**
-   * end ends the waits, and reports whether it has finished. It never cancels seats that the user hasn't seen. If new
-   * ones appear, it reports false, so that the user decides about them.
+   * prepareErasure is like end, but leaves the waits to the erasure if the cluster ends them itself.
    * @param {boolean} cancelsSeats
    */
-  async end(cancelsSeats) {
+  prepareErasure(cancelsSeats) {
+    return this.end({seats: cancelsSeats, waits: (this.session.registry.value?.level ?? 0) < erasedWaitsLevel});
+  }
+
+  /**
+   * end ends what is wanted, and reports whether it has finished. It never cancels seats that the user hasn't seen. If
+   * new ones appear, it reports false, so that the user decides about them.
+   * @param {Wanted} wanted
+   */
+  async end(wanted) {
     const seen = new Set(this.seats.map(({path}) => path));
     this.busy = true;
     this.#problem = undefined;
     changed();
 
-    const isDone = await this.#endAll(seen, cancelsSeats).catch(asFailure);
+    const isDone = await this.#endAll(seen, wanted).catch(asFailure);
     if (isDone !== true) {
       this.#problem = isDone || 'changed';
     }
@@ -69,10 +81,10 @@ export class Commitments {
 
   /**
    * @param {Set<string>} seen the paths of seats
-   * @param {boolean} cancelsSeats
+   * @param {Wanted} wanted
    */
-  async #endAll(seen, cancelsSeats) {
-    const due = () => [...this.waits, ...this.seats.filter(({path}) => cancelsSeats && seen.has(path))];
+  async #endAll(seen, {seats, waits}) {
+    const due = () => [...(waits ? this.waits : []), ...this.seats.filter(({path}) => seats && seen.has(path))];
     await this.#read();
 
     // An entry can turn into an offer just before it is ended. The second round releases that offer.
@@ -144,7 +156,7 @@ export class Commitments {
     return html`
       ${this.waits.length > 0 && html`
         <div data-key="waits">
-          <p>${t('erase.waitsFirst')}</p>
+          <p>${t('erase.waitsToo')}</p>
           ${listOf(this.waits)}
         </div>`}
       ${this.seats.length > 0 && html`

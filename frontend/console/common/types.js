@@ -87,6 +87,7 @@
  * @property {string} [date]
  * @property {Details} [before] the former dates, times and venue, if one of them has changed
  * @property {string[]} [holders] who has a seat at such a change
+ * @property {string[]} [waitlist] and who is on the waiting list
  * @property {Affected[]} [affected]
  * @property {{tickets: number, used: number}} [archived] set if a removal has archived the event
  * @property {Effect[]} [effects]

@@ -8,9 +8,16 @@ import {count} from '../common/words.js';
  * @property {number} recipients
  * @property {number} unreachable
  * @property {string[]} [unreachableIDs] the first 1,000
- * @property {number} [waiting] guests without a ticket who wait or have an offer, and get no email
+ * @property {number} [waiting] guests without a ticket who wait or have an offer, and aren't in the other counts
+ * @property {Reach} [waitlist] those guests, if the cluster can email them
  * @property {string} [state] of the cluster's mail
  * @property {boolean} [finished]
+ */
+
+/**
+ * @typedef {object} MoveReach Who gets an email about a new time or venue.
+ * @property {string} words empty if DEMS sends none
+ * @property {boolean} hasWaitlist the words include the guests who wait or have an offer
  */
 
 const finishedRemoval = 'This event has ended, so nobody will get an email, even if their booking is moved.';
@@ -23,6 +30,22 @@ export function isOn(state) {
   return state === 'on' || state === 'paused';
 }
 
+/**
+ * withWaitlist returns the reach of a message that also goes to the waiting list, if the cluster can send it there.
+ * @param {Reach} reach
+ * @returns {Reach}
+ */
+export function withWaitlist(reach) {
+  const {recipients, unreachable, unreachableIDs = [], waitlist} = reach;
+  return !waitlist ? reach : {
+    ...reach,
+    recipients: recipients + waitlist.recipients,
+    unreachable: unreachable + waitlist.unreachable,
+    unreachableIDs: [...unreachableIDs, ...waitlist.unreachableIDs ?? []],
+    waiting: 0,
+  };
+}
+
 /** @param {Reach} reach */
 export function reachWords({recipients, unreachable, waiting, state}) {
   const delay = state === 'paused' ? ' once your administrator starts email again' : '';
@@ -33,11 +56,12 @@ export function reachWords({recipients, unreachable, waiting, state}) {
 }
 
 /**
- * waitingWords says that the waiting list gets no email, or is empty if nobody waits.
+ * waitingWords says that the waiting list can't get email. It is empty if it can, or if nobody waits.
  * @param {Reach} reach
  */
-export function waitingWords({waiting}) {
-  return waiting ? `${count(waiting, 'guest')} on the waiting list won’t get an email, so you need to tell them.` : '';
+export function waitingWords({waiting, waitlist}) {
+  return waiting && !waitlist ?
+    `${count(waiting, 'guest')} on the waiting list won’t get an email, so you need to tell them.` : '';
 }
 
 export class Audience {
@@ -70,12 +94,13 @@ export class Audience {
   }
 
   /**
-   * wordsFor is words for a postponement, which can move a finished event into the future.
+   * reachOfMove is like words for a postponement, which can move a finished event into the future.
    * @param {import('../common/types.js').Captioned} moved the event with its new times
-   * @returns {string}
+   * @returns {MoveReach}
    */
-  wordsFor(moved) {
-    return this.panel.view.session.hasEnded(moved) ? '' : this.#wordsUnlessFinished;
+  reachOfMove(moved) {
+    const words = this.panel.view.session.hasEnded(moved) ? '' : this.#wordsUnlessFinished;
+    return {words, hasWaitlist: Boolean(words && this.reach.value?.waitlist)};
   }
 
   /** @returns {string} */
@@ -84,6 +109,6 @@ export class Audience {
     if (!value) {
       return this.panel.view.mayHaveMail ? 'If email is on, guests with a working address will get a message.' : '';
     }
-    return isOn(value.state) ? reachWords(value) : '';
+    return isOn(value.state) ? reachWords(withWaitlist(value)) : '';
   }
 }

@@ -48,7 +48,7 @@ export class ContactCard {
     cancelCommitments: async () => {
       const step = this.#step;
       this.panel.view.action.moveOn();
-      const isDone = await step?.commitments.end(true);
+      const isDone = await step?.commitments.end({seats: true, waits: true});
       await this.panel.schedule.refresh();
       if (isDone && step === this.#step) {
         this.close();
@@ -91,8 +91,7 @@ export class ContactCard {
   }
 
   /**
-   * prepareErasure ends the waiting-list entries, because nobody could tell an erased guest of a seat. It reports
-   * whether the erasure is to be sent.
+   * prepareErasure ends what has to end first, and reports whether the erasure is to be sent.
    * @param {Step} step
    */
   async #prepareErasure({customer, revision, commitments}) {
@@ -105,7 +104,7 @@ export class ContactCard {
       return true; // the erasure will be rejected, so the guest must lose nothing
     }
 
-    const isDone = await commitments.end(cancelsSeats);
+    const isDone = await commitments.prepareErasure(cancelsSeats);
     await this.panel.schedule.refresh();
     return isDone;
   }

@@ -114,10 +114,10 @@ export class Editor {
     return this.#hasNoMove() || isNews(this.base ?? this.panel.shown, this.edits);
   }
 
-  /** @returns {string} who will get an email about the new time or venue */
+  /** @returns {import('./audience.js').MoveReach} */
   get #reach() {
     const {audience, shown} = this.panel;
-    return audience.wordsFor({...shown, ...this.edits});
+    return audience.reachOfMove({...shown, ...this.edits});
   }
 
   /** hasNoMove reports whether a postponement would leave the event where it is. */

@@ -1,6 +1,6 @@
 // The panels in which a manager writes to an event's guests, and sees who hasn't been told.
 
-import {Audience, waitingWords} from './audience.js';
+import {Audience, isOn, reachWords, waitingWords, withWaitlist} from './audience.js';
 import {appointment, headingOf} from '../common/captions.js';
 import {GuestPanel} from './guestpanel.js';
 import {catchFocus, focusOn} from '../common/input.js';
@@ -14,13 +14,17 @@ import {count} from '../common/words.js';
 const [longestSubject, longestText] = [200, 10_000];
 
 export class MessagePanel {
-  draft = {subject: '', text: ''};
+  draft = {subject: '', text: '', includeWaitlist: false};
   #isAsked = false;
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     typeMessage: ({elements}) => {
-      this.draft = {subject: elements.messageSubject.value, text: elements.messageText.value};
+      this.draft = {
+        subject: elements.messageSubject.value,
+        text: elements.messageText.value,
+        includeWaitlist: Boolean(elements.includeWaitlist?.checked),
+      };
       this.#isAsked = false;
     },
     askToSend: () => {
@@ -63,15 +67,15 @@ export class MessagePanel {
 
   /** @param {HTMLFormElement} form */
   async #send(form) {
-    const {subject, text} = this.draft;
+    const {subject, text, includeWaitlist} = this.draft;
     this.#isAsked = false;
     await this.view.send({
       what: `Writing to the guests of “${this.#heading}”`,
       method: 'POST',
       path: `${this.former.path}/messages`,
-      body: {subject: subject.trim() || undefined, text},
+      body: {subject: subject.trim() || undefined, text, includeWaitlist: includeWaitlist || undefined},
       done: async ({recipients}) => {
-        this.draft = {subject: '', text: ''};
+        this.draft = {subject: '', text: '', includeWaitlist: false};
         form.reset();
         await this.unsent.pager.page.refresh();
         return {title: `Your message will be sent to ${count(recipients, 'guest')}.`};
@@ -82,8 +86,9 @@ export class MessagePanel {
 
   render() {
     const {reach} = this.audience;
-    const unreachableIDs = reach.value?.unreachableIDs ?? [];
-    const unlisted = (reach.value?.unreachable ?? 0) - unreachableIDs.length;
+    const everybody = reach.value && withWaitlist(reach.value);
+    const unreachableIDs = everybody?.unreachableIDs ?? [];
+    const unlisted = (everybody?.unreachable ?? 0) - unreachableIDs.length;
     return html`
       <div class="panel" data-key="message">
         <div class="head">
@@ -98,20 +103,21 @@ export class MessagePanel {
           ${reach.value && this.unsent.render(unreachableIDs)}
           ${unlisted > 0 && html`
             <p class="small">${count(unlisted, 'more guest')} can’t be reached. See the guest list for all.</p>`}
-          ${Boolean(reach.value?.waiting) && this.former.waitlist.file.render()}
+          ${Boolean(reach.value && waitingWords(reach.value)) && this.former.waitlist.file.render()}
         </section>
       </div>`;
   }
 
   /** @param {import('./audience.js').Reach} reach */
   #form(reach) {
-    const {recipients, finished} = reach;
-    if (finished) {
+    if (reach.finished) {
       return html`<p data-key="finished">This event has ended, so DEMS sends no more email about it.</p>`;
     }
 
     const {busy} = this.view.action;
-    const {subject, text} = this.draft;
+    const {subject, text, includeWaitlist} = this.draft;
+    const chosen = includeWaitlist ? withWaitlist(reach) : reach;
+    const {recipients} = chosen;
     return html`
       <form class="fields" data-key="form" data-input="typeMessage" data-submit="askToSend">
         <div>
@@ -124,7 +130,12 @@ export class MessagePanel {
           <textarea id="messageText" rows="6" maxlength="${longestText}" dir="auto" required
             ${busy && html`readonly`}>${text}</textarea>
         </div>
-        <p class="small" data-key="reach">${this.audience.words} ${waitingWords(reach)}</p>
+        ${reach.waitlist && (reach.waiting || includeWaitlist) && html`
+          <label class="row tick" data-key="waitlist">
+            <input type="checkbox" name="includeWaitlist" ${includeWaitlist && html`checked`}
+              ${busy && html`disabled`}>Include the waiting list (${count(reach.waiting ?? 0, 'guest')})
+          </label>`}
+        <p class="small" data-key="reach">${isOn(reach.state) && reachWords(chosen)} ${waitingWords(reach)}</p>
         <p class="row" data-key="send"><button ${blockedIf(busy || recipients === 0)}>Send…</button></p>
         ${this.#isAsked && confirmation({
           title: `Send this message to ${count(recipients, 'guest')}?`,

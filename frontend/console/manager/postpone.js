@@ -10,6 +10,7 @@ import {count, list} from '../common/words.js';
 import {mayHaveOffers} from './waitlistfile.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
+/** @typedef {import('./audience.js').MoveReach} MoveReach */
 
 /**
  * keepLength moves the end of an event along with a new start, so that it lasts as long as before.
@@ -58,7 +59,7 @@ export function postponement(event, texts, endsFrom) {
 /**
  * effectOfMove says what a new time or venue means for the guests.
  * @param {Event} event
- * @param {string} reach see whomToTell
+ * @param {MoveReach} reach
  */
 export function effectOfMove(event, reach) {
   return html`
@@ -109,7 +110,7 @@ export function closingWarning({closes}, edits) {
 /**
  * postponed says what the step has done.
  * @param {Event} event
- * @param {string} reach see whomToTell
+ * @param {MoveReach} reach
  */
 export function postponed(event, reach) {
   const text = `It is now on ${appointment(event)}. Everyone keeps their seat. ${whomToTell(event, reach)}`;
@@ -119,18 +120,20 @@ export function postponed(event, reach) {
 /**
  * whomToTell says who has to hear of a new time or venue. Only guests who sign in to the console see its notice.
  * @param {Event} event
- * @param {string} reach who will get an email, or empty if DEMS sends none
+ * @param {MoveReach} reach
  */
-export function whomToTell(event, reach) {
+export function whomToTell(event, {words: reach, hasWaitlist}) {
   const {booked, held, waiting} = event;
-  const file = (waiting || mayHaveOffers(event)) && 'You can download the waiting list below.';
+  const hasOffers = mayHaveOffers(event);
+  const file = !hasWaitlist && (waiting || hasOffers) && 'You can download the waiting list below.';
   const groups = [
     booked && !reach ? 'the guests under “Who has booked”' : '',
-    held ? 'those with seats on hold' : '',
-    waiting ? 'those on the waiting list' : '',
+    held ? `those with seats on hold${hasWaitlist && hasOffers ? ', unless that is an offer' : ''}` : '',
+    waiting && !hasWaitlist ? 'those on the waiting list' : '',
   ].filter(Boolean);
   const untold = reach ?
     `No email goes to ${list(groups)}.` :
     `DEMS sends no emails about this, so you need to tell ${list(groups)}.`;
-  return [booked && reach, groups.length > 0 && untold, file].filter(Boolean).join(' ');
+  const hasRecipients = booked || (hasWaitlist && (waiting || hasOffers));
+  return [hasRecipients && reach, groups.length > 0 && untold, file].filter(Boolean).join(' ');
 }

@@ -19,6 +19,7 @@ import {eventOf, keyOf} from '../common/words.js';
  * @property {Captioned[]} [others] the other events of an order that has expired
  * @property {Captioned} [target] where a booking has moved
  * @property {Captioned} [former] the event before it got another time or venue
+ * @property {boolean} [isWaiting] at such a change, the customer had no seat, but was on the waiting list
  * @property {string} [expires] when a held seat has to be booked
  * @property {string} [by]
  * @property {number} [seats]
@@ -46,6 +47,12 @@ export function isOffer({kind}) {
  * @param {string} customer
  */
 export function withChange(notices, change, customer) {
+  if (change.op === 'extendOffer' && change.customerID === customer) {
+    const key = keyOf(eventsOf(change)[0]);
+    const isExtended = (/** @type {Notice} */ notice) => isOffer(notice) && keyOf(notice.event) === key;
+    return notices.map((notice) => isExtended(notice) ? {...notice, expires: change.expires} : notice);
+  }
+
   const added = noticesOf(change, customer);
   const actedOn = change.by === customer ? eventsOf(change).map(keyOf) : [];
   const ofSeats = added.filter(({former}) => !former);
@@ -82,7 +89,8 @@ function noticesOf(change, customer) {
   const ownEffects = merged(ofSeats, (effect) => `${keyOf(effect)} ${effect.outcome} ${effect.reason}`);
   const followed = ownEffects.map((effect) => effectNews(effect, removed));
   const expired = groupBy(effects.filter(isOwn).filter(endsOrder), ({orderID = ''}) => orderID).map(expiryOf);
-  const moved = change.holders?.includes(customer) ? [moveOf(change, event)] : [];
+  const isWaiting = change.waitlist?.includes(customer);
+  const moved = isWaiting || change.holders?.includes(customer) ? [{...moveOf(change, event), isWaiting}] : [];
   const reseated = groupBy(by === customer ? [] : movesIn(change).filter(isOwn), (move) => move.event).map((moves) => {
     return {kind: 'reseated', event: eventOf(moves[0].event), places: moves.map(({place}) => place)};
   });

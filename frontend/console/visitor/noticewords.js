@@ -48,12 +48,13 @@ export const noticeWords = {
  * @param {import('./notices.js').Notice} notice
  * @param {boolean} hidesIDs the reader knows neither the IDs of staff nor those of orders
  */
-export function wordsOf({kind, by, seats = 1, orderID, places}, hidesIDs) {
+export function wordsOf({kind, by, seats = 1, orderID, places, isWaiting}, hidesIDs) {
   const values = {
     by: hidesIDs ? t('cause.organiser') : by,
     order: hidesIDs ? t('cause.yourOrder') : t('cause.namedOrder', {id: orderID}),
     count: seats,
     seats: placeWords(places) || t('notice.noNumberedSeat'),
   };
-  return noticeWords[kind].map((key) => t(key, values));
+  const [headline, cause] = noticeWords[kind];
+  return [t(headline, values), t(isWaiting ? 'cause.stillWaiting' : cause, values)];
 }

@@ -34,7 +34,7 @@ export class Profile {
       focusOn('[data-do=askToErase]');
     },
     erase: async () => {
-      if (!await this.#commitments?.end(this.#commitments.isCancellingTicked)) {
+      if (!await this.#commitments?.prepareErasure(this.#commitments.isCancellingTicked)) {
         return;
       }
 

@@ -119,7 +119,7 @@ func (s *cachedSegment) decode(records uint64) error {
 // attachedBytes estimates the memory that change points to, apart from strings. The size of the facts does not cover
 // it, because a decoded element of a list takes many times as much memory as its encoding.
 func attachedBytes(change *dems.Change) int {
-	size := bytesOf(change.Affected) + bytesOf(change.Effects) + bytesOf(change.Holders)
+	size := bytesOf(change.Affected) + bytesOf(change.Effects) + bytesOf(change.Holders) + bytesOf(change.Waitlist)
 	size += bytesOf(change.OrderItems()) + bytesOf(change.Orders) + bytesOf(change.Dropped) + bytesOf(change.Regrouped)
 	for _, order := range change.Orders {
 		size += bytesOf(order.Items)

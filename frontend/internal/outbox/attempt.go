@@ -85,6 +85,7 @@ func (o *Outbox) attempt(ctx context.Context, x *index, d *delivery) (err error)
 		d.retryLater()
 	}
 
+	d.reports = o.reportsAfter(d.result, &made)
 	d.shown = sightingsAfter(d.result, made, ctx.Err() != nil)
 	return err
 }

@@ -6,20 +6,28 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/mail/news"
 )
 
 // maxCheckedHolders limits the reads of an audience, because it takes one for each guest to tell an offer from other holds.
 const maxCheckedHolders = 50
 
-// Audience says who would get a message about an event.
-type Audience struct {
-	State          string        `json:"state"`
+// Reach counts guests by whether they have a working address.
+type Reach struct {
 	Recipients     int           `json:"recipients"`
 	Unreachable    int           `json:"unreachable"`
 	UnreachableIDs []dems.UserID `json:"unreachableIDs"`
-	Finished       bool          `json:"finished,omitzero"`
-	Waiting        int           `json:"waiting,omitzero"` // guests without a ticket who wait or have an offer, and aren't told
+}
+
+// Audience says who would get a message about an event.
+type Audience struct {
+	State string `json:"state"`
+	Reach
+	Finished bool `json:"finished,omitzero"`
+	Waiting  int  `json:"waiting,omitzero"` // guests without a ticket who wait or have an offer; Reach doesn't count them
+	// Waitlist divides those guests up. It is nil if the cluster's feature level lets no such message reach them.
+	Waitlist *Reach `json:"waitlist,omitzero"`
 }
 
 // Audience returns the audience of an event, or EventNotFound.
@@ -28,8 +36,20 @@ func (o *Outbox) Audience(ctx context.Context, key dems.EventKey) (Audience, err
 	if err != nil {
 		return Audience{}, err
 	}
-	audience.Waiting, err = o.countWaiting(ctx, key)
+	if !o.has(feature.WaitingListMail) {
+		audience.Waiting, err = o.countWaiting(ctx, key)
+		return audience, err
+	}
+
+	waitlist, err := o.readReach(ctx, cluster.OutboxSearch{GuestsOf: key, OnlyWaitlist: true})
+	audience.Waitlist = &waitlist
+	audience.Waiting = waitlist.Recipients + waitlist.Unreachable
 	return audience, err
+}
+
+func (o *Outbox) readReach(ctx context.Context, search cluster.OutboxSearch) (Reach, error) {
+	view, err := o.Cluster.Outbox(ctx, search)
+	return Reach{Recipients: view.Audience.Reachable, Unreachable: view.Audience.Unreachable, UnreachableIDs: view.Audience.UnreachableIDs}, err
 }
 
 // ticketHolders returns the audience of an event without its waiting list.
@@ -43,14 +63,12 @@ func (o *Outbox) ticketHolders(ctx context.Context, key dems.EventKey) (Audience
 		return Audience{}, err
 	}
 
-	view, err := o.Cluster.Outbox(ctx, cluster.OutboxSearch{GuestsOf: key})
-	return Audience{
-		State: modeNames[t.Head.Mode], Finished: hasFinished(event),
-		Recipients: view.Audience.Reachable, Unreachable: view.Audience.Unreachable, UnreachableIDs: view.Audience.UnreachableIDs,
-	}, err
+	reach, err := o.readReach(ctx, cluster.OutboxSearch{GuestsOf: key})
+	return Audience{State: modeNames[t.Head.Mode], Reach: reach, Finished: hasFinished(event)}, err
 }
 
-// countWaiting returns how many guests without a ticket wait for an event, or have an offer for it.
+// countWaiting returns how many guests without a ticket wait for an event, or have an offer for it. From feature
+// level 11 on, the nodes count them.
 func (o *Outbox) countWaiting(ctx context.Context, key dems.EventKey) (int, error) {
 	current, err := o.readAsManager(ctx, dems.Command{Op: dems.GetEvent, Event: key})
 	if err != nil {
@@ -67,11 +85,11 @@ func (o *Outbox) countWaiting(ctx context.Context, key dems.EventKey) (int, erro
 		return count + len(holders), nil
 	}
 	for customer := range holders {
-		holds, err := o.readHolds(ctx, customer)
+		schedule, err := o.readSchedule(ctx, customer)
 		if err != nil {
 			return 0, err
 		}
-		if slices.ContainsFunc(holds, func(h dems.Hold) bool { return h.Event == key && h.Offer }) {
+		if offerIn(schedule.Holds, key) != nil {
 			count++
 		}
 	}
@@ -97,7 +115,7 @@ func (o *Outbox) readPossibleOffers(ctx context.Context, event *dems.EventView) 
 	return holders, nil
 }
 
-// RemovalAudience is like Audience, but includes the waiting list, which hears only of a removal.
+// RemovalAudience is like Audience, but its Reach includes the waiting list.
 func (o *Outbox) RemovalAudience(ctx context.Context, key dems.EventKey) (Audience, error) {
 	audience, err := o.ticketHolders(ctx, key)
 	if err != nil {
@@ -118,7 +136,7 @@ func (o *Outbox) RemovalAudience(ctx context.Context, key dems.EventKey) (Audien
 	return audience, nil
 }
 
-func (a *Audience) add(customers []dems.UserID, contacts []cluster.Contact) {
+func (a *Reach) add(customers []dems.UserID, contacts []cluster.Contact) {
 	isReachable := map[dems.UserID]bool{}
 	for _, c := range contacts {
 		isReachable[c.Customer] = c.Address != "" && !c.Undeliverable

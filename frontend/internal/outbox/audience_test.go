@@ -13,7 +13,7 @@ func TestAudienceCountsTheWaitingGuestsWhoAreNotTold(t *testing.T) {
 		"a paid event, which always does": {Paid: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inWorld(t, func(w *world) {
+			inLevel10(t, func(w *world) {
 				w.do(addEvent("Play", 4), update("Play", offers))
 				w.do(book("cat", "Play", 1), book("dan", "Play", 1))
 				w.do(held(commandFor(dems.HoldSeat, "fay", "Play")), held(order("gus", 1, "Play"))) // these holds are no offers
@@ -37,7 +37,7 @@ func TestAudienceCountsTheWaitingGuestsWhoAreNotTold(t *testing.T) {
 }
 
 func TestAudienceOfAnEventWithManyHoldsTakesFewReads(t *testing.T) {
-	inWorld(t, func(w *world) {
+	inLevel10(t, func(w *world) {
 		const holders = 300
 		w.do(update("Gala", dems.Details{Paid: true}))
 		for i := range holders {

@@ -25,7 +25,8 @@ type delivery struct {
 	shown     []sighting // what the guest may know as a result
 	result    mail.Result
 	moves     []guestMove // empty if the records stay as they are
-	suspicion uint8       // see entry
+	reports   []cluster.OfferReport
+	suspicion uint8 // see entry
 }
 
 func (d *delivery) isDelivered() bool { return d.result.Outcome == mail.Delivered }

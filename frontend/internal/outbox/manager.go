@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/program/input"
 )
 
@@ -21,6 +22,8 @@ const (
 type Letter struct {
 	Subject string `json:"subject"`
 	Text    string `json:"text"`
+	// IncludeWaitlist adds the guests who are on the waiting list or have an offer; see CheckWaitlistMail.
+	IncludeWaitlist bool `json:"includeWaitlist"`
 }
 
 func letterFields(c *cluster.Codec, l *Letter) {
@@ -33,7 +36,8 @@ var lineBreaks = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\v", "\n", "\f",
 
 // Command returns the command that sends l to the guests of event. The caller adds its user, time and key.
 func (l Letter) Command(event dems.EventKey) (dems.Command, error) {
-	l = Letter{Subject: input.Trim(l.Subject), Text: input.Trim(lineBreaks.Replace(l.Text))}
+	l.Subject = input.Trim(l.Subject)
+	l.Text = input.Trim(lineBreaks.Replace(l.Text))
 	isForbidden := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }
 	switch {
 	case utf8.RuneCountInString(l.Subject) > maxSubjectCharacters || strings.ContainsFunc(l.Subject, unicode.IsControl):
@@ -41,17 +45,20 @@ func (l Letter) Command(event dems.EventKey) (dems.Command, error) {
 	case l.Text == "" || utf8.RuneCountInString(l.Text) > maxTextCharacters || strings.ContainsFunc(l.Text, isForbidden):
 		return dems.Command{}, dems.Errorf(dems.MalformedRequest, "The text must be plain text of 1 to %d characters.", maxTextCharacters)
 	}
-	return queueCommand(newNotice(dems.UserID{}, announcement, part{event: event}), string(cluster.Append(nil, &l, letterFields))), nil
+	request := cluster.MailRequest{Shared: string(cluster.Append(nil, &l, letterFields)), IncludesWaitlist: l.IncludeWaitlist}
+	return queueCommand(newNotice(dems.UserID{}, announcement, part{event: event}), request), nil
 }
 
 // ResendCommand is like Letter.Command, but sends customer their tickets for event again.
 func ResendCommand(customer dems.UserID, event dems.EventKey) dems.Command {
-	return queueCommand(newNotice(customer, resent, part{event: event}), "")
+	return queueCommand(newNotice(customer, resent, part{event: event}), cluster.MailRequest{})
 }
 
-// queueCommand uses nothing but the request, so the nodes recognise a retry by its idempotency key.
-func queueCommand(n notice, shared string) dems.Command {
-	request := cluster.MailRequest{Event: n.parts[0].event, Topic: n.subject(), Data: n.encode(), Shared: shared}
+// queueCommand completes request from n. It uses nothing else, so the nodes recognise a retry by its idempotency key.
+func queueCommand(n notice, request cluster.MailRequest) dems.Command {
+	request.Event = n.parts[0].event
+	request.Topic = n.subject()
+	request.Data = n.encode()
 	return dems.Command{Op: dems.QueueMail, Customer: n.customer, Payload: new(cluster.Append(nil, &request, cluster.MailRequestFields))}
 }
 
@@ -66,4 +73,13 @@ func (o *Outbox) CheckUnfinished(ctx context.Context, key dems.EventKey) error {
 		return errorOf(dems.EventFinished)
 	}
 	return err
+}
+
+// CheckWaitlistMail returns UpgradeRequired unless a Letter can include the waiting list.
+func (o *Outbox) CheckWaitlistMail(ctx context.Context) error {
+	if _, err := o.read(ctx, 0); err != nil || o.has(feature.WaitingListMail) {
+		return err
+	}
+	return dems.Errorf(dems.UpgradeRequired, "Writing to the waiting list needs feature level %d. Send the message without "+
+		"includeWaitlist, or ask an operator to run demsctl cluster upgrade.", feature.WaitingListMail.Level())
 }

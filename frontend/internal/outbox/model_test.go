@@ -46,13 +46,21 @@ type truth struct {
 	events  map[string]appointment // by title; without those that are removed
 	tickets map[seat][]string      // their codes
 	carts   map[seat]bool
+	waits   map[seat]bool
 }
 
 func (w *world) truth() truth {
-	now := truth{since: time.Now(), events: map[string]appointment{}, tickets: map[seat][]string{}, carts: map[seat]bool{}}
+	now := truth{since: time.Now(), events: map[string]appointment{}, tickets: map[seat][]string{}, carts: map[seat]bool{}, waits: map[seat]bool{}}
+	titleOf := func(key dems.EventKey) string {
+		return titles[slices.IndexFunc(titles, func(title string) bool { return event(title) == key })]
+	}
 	for _, name := range names {
-		for _, hold := range w.try(dems.Command{Op: dems.GetBookingSchedule, Customer: guest(name)}).Holds {
-			now.carts[seat{name, titles[slices.IndexFunc(titles, func(title string) bool { return event(title) == hold.Event })]}] = true
+		schedule := w.try(dems.Command{Op: dems.GetBookingSchedule, Customer: guest(name)})
+		for _, hold := range schedule.Holds {
+			now.carts[seat{name, titleOf(hold.Event)}] = true
+		}
+		for _, wait := range schedule.Waits {
+			now.waits[seat{name, titleOf(wait.Event)}] = true
 		}
 	}
 	for _, title := range titles {
@@ -161,7 +169,7 @@ func (g *guests) observe() {
 				g.losses[at] = append(g.losses[at], code)
 			}
 		}
-		if after.carts[at] || !slices.Equal(before.tickets[at], after.tickets[at]) {
+		if after.carts[at] || after.waits[at] != before.waits[at] || !slices.Equal(before.tickets[at], after.tickets[at]) {
 			k.seen = append(k.seen, after.events[at.title])
 		}
 	}
@@ -241,6 +249,8 @@ func (g *guests) checkPassage(m *message.Message, at seat, p passage) {
 		g.check(m, "removal", hadBeen(p.shown) && isTrue(func(t truth) bool { return t.events[p.title].day != p.shown.day }))
 	case p.lost > 0:
 		g.check(m, "no tickets left", isTrue(func(t truth) bool { return len(t.tickets[at]) == 0 }))
+	case strings.Contains(m.Text, "still on the waiting list"):
+		g.check(m, "still waiting", isTrue(func(t truth) bool { return t.waits[at] && t.events[p.title] == p.shown }))
 	default:
 		g.check(m, "event of a note", hadBeen(p.shown))
 	}
@@ -279,6 +289,9 @@ func (g *guests) expectInformed(f frontEnd, refused string) {
 	for at, k := range g.knows {
 		codes := g.now().tickets[at]
 		isInformed := slices.Equal(k.codes, codes) && (len(codes) == 0 || k.shown == g.now().events[at.title])
+		if g.now().waits[at] { // she has seen the event when she joined the list, or in a message
+			isInformed = isInformed && slices.Contains(k.seen, g.now().events[at.title])
+		}
 		switch {
 		case isInformed && len(codes) > 0:
 			g.cases["informed"]++

@@ -149,7 +149,7 @@ func offersOf(c *dems.Change) (int, func(int) notice) {
 
 func newsOf(c *dems.Change) (int, func(int) notice) {
 	own := operationNotices(c)
-	return len(own) + len(c.Affected) + len(c.Holders) + len(c.Effects), func(i int) notice {
+	return len(own) + len(c.Affected) + len(c.Holders) + len(c.Waitlist) + len(c.Effects), func(i int) notice {
 		if i < len(own) {
 			return own[i]
 		}
@@ -164,7 +164,12 @@ func newsOf(c *dems.Change) (int, func(int) notice) {
 			return editNotice(c, c.Holders[i])
 		}
 
-		effect := &c.Effects[i-len(c.Holders)]
+		i -= len(c.Holders)
+		if i < len(c.Waitlist) {
+			return editNotice(c, c.Waitlist[i])
+		}
+
+		effect := &c.Effects[i-len(c.Waitlist)]
 		if c.Archived == nil && wasWaiting(effect, c.Event, c.RemovedDetails) {
 			return newNotice(effect.Customer, removed, part{event: c.Event, caption: captionOf(c.RemovedDetails)})
 		}
@@ -173,9 +178,9 @@ func newsOf(c *dems.Change) (int, func(int) notice) {
 }
 
 // editNotice returns no notice if c has only corrected the venue's capital letters or spaces.
-func editNotice(c *dems.Change, holder dems.UserID) notice {
+func editNotice(c *dems.Change, guest dems.UserID) notice {
 	after := c.Patch.Apply(*c.Before)
-	n := newNotice(holder, changed, part{event: c.Event, caption: c.Before.Caption()})
+	n := newNotice(guest, changed, part{event: c.Event, caption: c.Before.Caption()})
 	for bit, detail := range news.Details {
 		if news.IsWorthTelling(detail, c.Before.Text(detail), after.Text(detail)) {
 			n.aspects |= 1 << bit

@@ -6,7 +6,7 @@
 //   - index.go has the records by guest, order.go orders them, merge.go merges them, and sightings.go knows what she
 //     has seen.
 //   - render.go makes a message from current reads, attempt.go handles the mail server's response, and moves.go
-//     postpones or deletes the records.
+//     postpones or deletes the records. offer.go has what is special to waiting-list offers.
 //   - operator.go, manager.go, audience.go and unsent.go serve people's requests. health.go and neglect.go report problems.
 //
 // Outbox.Run starts a goroutine for each delivery, and waits for them.
@@ -24,6 +24,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/feature"
 	"dems/internal/mail"
 )
 
@@ -36,6 +37,7 @@ type Cluster interface {
 	Changes(context.Context, frontend.ChangesQuery) (frontend.ChangePage, error)
 	Contacts(context.Context, cluster.ContactSearch) (cluster.FoundContacts, frontend.Reply, error)
 	Outbox(context.Context, cluster.OutboxSearch) (cluster.OutboxView, error)
+	Standing() frontend.Standing
 }
 
 // Config configures an Outbox.
@@ -125,6 +127,9 @@ func (o *Outbox) search(ctx context.Context, search cluster.OutboxSearch) (t tab
 	}
 	return t, err
 }
+
+// has reports whether the cluster has f. That is up to date after any successful read.
+func (o *Outbox) has(f feature.Feature) bool { return feature.Has(o.Cluster.Standing().Level, f) }
 
 func (o *Outbox) isFull(t *table) bool { return t.Counts[cluster.WaitingLane] >= o.Capacity }
 

@@ -139,7 +139,7 @@ func TestGuestsLearnTheTruthOrAreListedAsUntold(t *testing.T) {
 	})
 
 	t.Log(checked)
-	for _, statement := range []string{"tickets", "removal", "cancelled tickets", "previously", "repeat", "note", "informed", "untold"} {
+	for _, statement := range []string{"tickets", "removal", "cancelled tickets", "previously", "repeat", "note", "informed", "untold", "still waiting"} {
 		if checked[statement] == 0 {
 			t.Errorf("no story had a case of %q", statement)
 		}

@@ -73,9 +73,9 @@ func (o *Outbox) readTickets(ctx context.Context, customer dems.UserID, key dems
 	return result.Tickets, errorOf(result.Code)
 }
 
-func (o *Outbox) readHolds(ctx context.Context, customer dems.UserID) ([]dems.Hold, error) {
+func (o *Outbox) readSchedule(ctx context.Context, customer dems.UserID) (dems.Result, error) {
 	result, err := o.Cluster.ReadUnlogged(ctx, dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer})
-	return result.Holds, cmp.Or(err, errorOf(result.Code))
+	return result, cmp.Or(err, errorOf(result.Code))
 }
 
 func hasFinished(event message.Event) bool { return hadFinished(event, time.Now()) }

@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/mail/message"
 )
 
@@ -17,14 +18,12 @@ var reasons = map[kind]message.Reason{
 	resent: message.Resent, rebooked: message.Rebooked,
 }
 
-// errOfferMissed says that an offer has expired, and that managers still need to know that it wasn't sent.
-var errOfferMissed = errors.New("the offer has expired")
-
 // rendering is a message as of now.
 type rendering struct {
 	message *message.Message // nil if there is nothing left to say
 	to      cluster.Contact
 	shown   []sighting
+	offer   *dems.Hold // set if the message is about one that still exists
 }
 
 // standing is a part of a notice, with what is true of it now.
@@ -32,7 +31,13 @@ type standing struct {
 	part
 	message.Booking
 	isGone bool // the event has been removed, and Event comes from the notice
+
+	// With the kind changed, these say why a guest without tickets needs the message.
+	isWaiting, hasOffer bool
 }
+
+// isConcerned reports whether the guest has tickets for the event, or may get some without looking at it again.
+func (s *standing) isConcerned() bool { return len(s.Tickets) > 0 || s.isWaiting || s.hasOffer }
 
 // render reads the current state for d.
 func (o *Outbox) render(ctx context.Context, d *draft) (made rendering, err error) {
@@ -76,14 +81,14 @@ func (o *Outbox) render(ctx context.Context, d *draft) (made rendering, err erro
 	case announcement: // also without tickets: it may explain why they were cancelled, or ask her to book again
 		made.message = o.Mailer.Site().Announcement(header, parts[0].Event, letter.Subject, letter.Text)
 	case offer:
-		made.message, err = o.composeOffer(ctx, header, &parts[0], isMissed(d.merged[0].OutboxKey))
+		err = o.composeOffer(ctx, header, &parts[0], isMissed(d.merged[0].OutboxKey), &made)
 	default:
 		made.message = compose(o.Mailer.Site(), header, d, parts)
 	}
 
 	for _, p := range parts {
 		b, caption := d.beliefAbout(p.event), p.Event.Caption
-		if b != nil && len(p.Tickets) == 0 { // the edit is dropped, so what she believed is still the last that she knows
+		if b != nil && !p.isConcerned() { // the edit is dropped, so what she believed is still the last that she knows
 			caption = b.caption
 		}
 		made.shown = append(made.shown, sightingOf(p.event, caption, b != nil))
@@ -111,9 +116,13 @@ func compose(site message.Site, header message.Header, d *draft, parts []standin
 	case d.kind == removed && first.lost == 0: // the event has been added again, but without its waiting list
 		return site.WaitEnded(header, first.Event)
 	case d.kind == removed: // likewise, so only the loss of the tickets is still true
-	case d.kind == changed && hasKeptTickets:
-		if b := d.beliefAbout(first.event); b.mayDifferFrom(first.Event) {
+	case d.kind == changed && first.isConcerned():
+		switch b := d.beliefAbout(first.event); {
+		case !b.mayDifferFrom(first.Event):
+		case hasKeptTickets:
 			return site.Changed(header, first.Booking, b.caption)
+		default:
+			return site.ChangedWhileWaiting(header, first.Event, b.caption, first.hasOffer)
 		}
 	case hasKeptTickets:
 		return site.Tickets(header, reasons[d.kind], bookingsOf(d, parts))
@@ -138,6 +147,12 @@ func (o *Outbox) unfinishedParts(ctx context.Context, n notice) (parts []standin
 		s := standing{part: p}
 		if s.Event, err = o.readEvent(ctx, p.event); err == nil {
 			s.Tickets, err = o.readTickets(ctx, n.customer, p.event)
+		}
+		if err == nil && n.kind == changed && len(s.Tickets) == 0 && o.has(feature.WaitingListMail) {
+			var schedule dems.Result
+			schedule, err = o.readSchedule(ctx, n.customer)
+			s.isWaiting = slices.ContainsFunc(schedule.Waits, func(w dems.Wait) bool { return w.Event == p.event })
+			s.hasOffer = offerIn(schedule.Holds, p.event) != nil
 		}
 
 		s.isGone = errors.Is(err, dems.EventNotFound)
@@ -198,26 +213,6 @@ func composeLosses(site message.Site, header message.Header, parts []standing) *
 		losses = append(losses, message.Cancellation{Event: p.Event, Seats: int(p.lost), Remaining: p.Tickets})
 	}
 	return site.Cancelled(header, losses)
-}
-
-// composeOffer returns nil if the guest has confirmed or declined the offer. It may also have expired just now, but then
-// the sender finds that in the feed before it deletes the record.
-func (o *Outbox) composeOffer(ctx context.Context, header message.Header, s *standing, wasMissed bool) (*message.Message, error) {
-	if wasMissed && !s.isGone && len(s.Tickets) == 0 {
-		return nil, errOfferMissed
-	}
-
-	holds, err := o.readHolds(ctx, header.Customer)
-	for _, hold := range holds {
-		switch {
-		case !hold.Offer || hold.Event != s.event || wasMissed: // a new offer gets a new record
-		case hold.Expires.After(header.Date):
-			return o.Mailer.Site().Offer(header, s.Event, int(hold.Count()), hold.Expires), nil
-		default: // the nodes are about to release it
-			return nil, errOfferMissed
-		}
-	}
-	return nil, err
 }
 
 // readLetter returns the shared record with number, and the caption that its event had when it was written. isStored is

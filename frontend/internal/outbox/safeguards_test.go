@@ -269,7 +269,7 @@ func TestEditFromAWrongClockSettlesInTime(t *testing.T) {
 // A write marks the offers as missed, but the sender doesn't learn that it has succeeded. The number of records stays the
 // same, and the last guest's record is beyond the 24 that each round reads.
 func TestSenderNoticesAWriteWhoseResponseWasLost(t *testing.T) {
-	inWorld(t, func(w *world) {
+	inLevel10(t, func(w *world) {
 		const guests = 30
 		w.do(addEvent("Talk", guests), update("Talk", dems.Details{OfferSeconds: 60, SeatsPerCustomer: guests}), book("cat", "Talk", guests))
 		var last string
@@ -313,7 +313,7 @@ func TestMissedOfferSurvivesABacklogInTheFeed(t *testing.T) {
 		w.slowly(catLeaves)
 		f.stop()
 		w.fillGala(100)
-		w.letOfferExpire()
+		w.outlastExtensions()
 
 		w.respond(accepted, everyAddress)
 		w.cluster = slowFeed{w.cluster}

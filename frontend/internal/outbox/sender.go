@@ -216,17 +216,19 @@ func (s *sender) save(ctx context.Context, t *table, found collection) error {
 	}
 
 	var results []guestMove
+	var reports []cluster.OfferReport
 	for _, d := range recorded {
 		if !found.isRead {
 			d.keepOffer()
 		}
 		results = append(results, d.moves...)
+		reports = append(reports, d.reports...)
 		t.noteResult(d.result)
 	}
 	// A move does nothing if an earlier one has taken its record, so the more important ones come first.
 	moves := slices.Concat(found.moves, results, x.postponeEdits(maxMoveBytes-sizeOf(results)))
 
-	change := cluster.OutboxWrite{Added: x.plan(found.added)}
+	change := cluster.OutboxWrite{Added: x.plan(found.added), Offers: reports}
 	for _, move := range moves {
 		change.Moves = append(change.Moves, move.OutboxMove)
 	}

@@ -15,6 +15,12 @@ func (w *world) letOfferExpire() {
 	w.must(w.fake.EndDue())
 }
 
+// outlastExtensions is letOfferExpire for an unsent offer.
+func (w *world) outlastExtensions() {
+	time.Sleep(dems.MaxOfferExtension)
+	w.letOfferExpire()
+}
+
 func (f frontEnd) expectMissedOffers(count int) {
 	f.w.Helper()
 	untold, status := f.untold(event("Talk")), f.status()
@@ -28,6 +34,7 @@ func (f frontEnd) expectMissedOffers(count int) {
 	}
 }
 
+// Level 10 extends no offer.
 func TestManagersSeeWhoMissedAnOffer(t *testing.T) {
 	for name, begin := range map[string]func(w *world, f frontEnd){
 		"mail is down":       func(w *world, _ frontEnd) { w.respond(serverDown, everyAddress) },
@@ -35,7 +42,7 @@ func TestManagersSeeWhoMissedAnOffer(t *testing.T) {
 		"there is no sender": func(_ *world, f frontEnd) { f.stop() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inWorld(t, func(w *world) {
+			inLevel10(t, func(w *world) {
 				w.do(enableOffers, book("cat", "Talk", 1), book("dan", "Talk", 1))
 				w.do(commandFor(dems.JoinWaitlist, "ann", "Talk"), commandFor(dems.JoinWaitlist, "bob", "Talk"))
 				f := w.start("fe1")
@@ -80,7 +87,7 @@ func TestMissedOfferSurvivesAnUnreadableFeed(t *testing.T) {
 		w.respond(serverDown, everyAddress)
 		w.slowly(catLeaves)
 		f.stop()
-		w.letOfferExpire()
+		w.outlastExtensions()
 
 		w.respond(accepted, everyAddress)
 		w.cannotReadFeed.Store(true)

@@ -81,11 +81,19 @@ func inWorld(t *testing.T, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) { test(newWorld(t)) })
 }
 
-func newWorld(t *testing.T) *world {
+// inLevel10 is inWorld for a cluster that hasn't been raised to level 11.
+func inLevel10(t *testing.T, test func(w *world)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { test(newWorldAt(t, cluster.Level10)) })
+}
+
+func newWorld(t *testing.T) *world { return newWorldAt(t, cluster.MaxLevel) }
+
+func newWorldAt(t *testing.T, level cluster.Level) *world {
 	fake, err := fakecluster.NewCluster()
 	w := &world{T: t, cluster: fake, fake: fake}
 	w.must(err)
-	w.change(cluster.Change{Kind: cluster.Raise})
+	w.change(cluster.Change{Kind: cluster.Raise, Level: level})
 	w.open()
 	return w
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/mail/news"
 )
 
@@ -13,7 +14,8 @@ import (
 type Audience struct {
 	Recipients  int `json:"recipients"`
 	Unreachable int `json:"unreachable"` // they have no address, or an undeliverable one
-	// Waiting counts the waiting-list entries and offers of the events that get a new time or venue. They get no message.
+	// Waiting counts the waiting-list entries and offers of the events that get a new time or venue, below feature level
+	// 11, where they get no message.
 	Waiting int `json:"waiting,omitzero"`
 }
 
@@ -75,7 +77,8 @@ func (p *Plan) Audience(ctx context.Context, cluster Cluster, tally *Tally) (*Au
 	return audience, nil
 }
 
-// readMovedEvents adds the ticket holders of events to customers, and counts the events' waiting-list entries and offers.
+// readMovedEvents adds the guests who hear of a change to events to customers. It counts the waiting-list entries and
+// offers whose guests don't.
 func (p *Plan) readMovedEvents(ctx context.Context, cluster Cluster, events map[dems.EventKey]bool,
 	customers map[dems.UserID]bool) (waiting int, _ error) {
 	type offer struct {
@@ -84,15 +87,20 @@ func (p *Plan) readMovedEvents(ctx context.Context, cluster Cluster, events map[
 	}
 	offers := make(map[offer]bool) // a hold can have a line for each seat
 
-	err := p.readListed(ctx, cluster, Query{Events: events, Holds: true}, func(line dems.ExportLine) error {
+	tellsWaitlist := feature.Has(p.options.Catalogue.Level, feature.WaitingListMail)
+	err := p.readListed(ctx, cluster, Query{Events: events, Holds: true, Waits: tellsWaitlist}, func(line dems.ExportLine) error {
 		key := line.Event.Key
+		if !events[key] {
+			return nil
+		}
+
+		isOffer := line.Kind == dems.ExportHold && news.MayBeOffer(p.events.get(key).view().Details, line.OrderID)
 		switch {
-		case !events[key]:
-		case line.Kind == dems.ExportEvent:
-			waiting += int(p.events.get(key).waiting)
-		case line.Kind == dems.ExportBooking:
+		case line.Kind == dems.ExportBooking, tellsWaitlist && (line.Kind == dems.ExportWait || isOffer):
 			customers[line.Customer] = true
-		case line.Kind == dems.ExportHold && news.MayBeOffer(p.events.get(key).view().Details, line.OrderID):
+		case line.Kind == dems.ExportEvent && !tellsWaitlist:
+			waiting += int(p.events.get(key).waiting)
+		case isOffer:
 			offers[offer{event: key, customer: line.Customer}] = true
 		}
 		return nil

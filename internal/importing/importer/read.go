@@ -34,6 +34,8 @@ type Query struct {
 	Events map[dems.EventKey]bool
 	// Holds asks for the holds wherever bookings are wanted.
 	Holds bool
+	// Waits does the same for the waiting lists.
+	Waits bool
 	// AllEvents asks for every event of the manager's city, also those that Events does not list.
 	AllEvents bool
 	// Days asks for all events that begin on some days, in any city, without their blocked places. In the manager's
@@ -88,7 +90,7 @@ func (p *Plan) readListed(ctx context.Context, cluster Cluster, query Query, eac
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(readsAtOnce)
 	for key, bookings := range query.Events {
-		one := Query{Events: map[dems.EventKey]bool{key: bookings}, Holds: query.Holds}
+		one := Query{Events: map[dems.EventKey]bool{key: bookings}, Holds: query.Holds, Waits: query.Waits}
 		group.Go(func() error {
 			return cluster.Read(ctx, one, func(line dems.ExportLine) error {
 				if line.Event.Key != key {

@@ -257,6 +257,8 @@ func messagesOfEveryWording(s Site) (all []*Message) {
 		s.Offer(Header{}, withoutZone, 2, deadline),
 		withAddress.Offer(Header{}, event, 2, deadline),
 		s.WaitEnded(h, event),
+		s.ChangedWhileWaiting(Header{CanSignIn: true}, event, event.Caption, false),
+		s.ChangedWhileWaiting(Header{}, event, event.Caption, true),
 		s.Announcement(h, event, "", "Γεια σας"),
 		s.Changed(h, booking, event.Caption),
 		s.Cancelled(h, []Cancellation{{Event: event, Remaining: seated[:1]}, {Event: event}}),

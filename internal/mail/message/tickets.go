@@ -116,10 +116,36 @@ func (s Site) Cancelled(header Header, cancellations []Cancellation) *Message {
 // Changed returns the message about an event's new time or venue. before is the caption that the guest knows. If the
 // event doesn't differ from it, the message only asks her to check the details. The booking may have no tickets.
 func (s Site) Changed(header Header, booking Booking, before dems.Caption) *Message {
-	event := booking.Event
+	p, heading := s.newChangePage(header, booking.Event, before)
+	p.paragraph(entry("mail.changed.stillValid"))
+	p.tickets(booking.Tickets)
+	p.closeBooking(booking)
+	return p.finish(heading, booking.Event)
+}
+
+// ChangedWhileWaiting is like Changed, for a guest who is on the waiting list of event, or has an offer from it.
+func (s Site) ChangedWhileWaiting(header Header, event Event, before dems.Caption, hasOffer bool) *Message {
+	p, heading := s.newChangePage(header, event, before)
+	if hasOffer {
+		p.paragraph(entry("mail.changed.stillOffered"))
+	} else {
+		p.paragraph(entry("mail.changed.stillWaiting"))
+	}
+
+	if header.CanSignIn {
+		p.paragraph(entry("mail.changed.withdraw"))
+	} else {
+		p.paragraph(entry("mail.changed.withdrawByReply"))
+	}
+	p.buttonTo([]Event{event}, entry("mail.button.website"))
+	return p.finish(heading, event)
+}
+
+// newChangePage begins a message that says how event differs from before.
+func (s Site) newChangePage(header Header, event Event, before dems.Caption) (_ *page, heading wording) {
 	changed, was := event.changesSince(before)
 
-	heading := entry("mail.edited.heading")
+	heading = entry("mail.edited.heading")
 	introduction := entry("mail.edited.introduction")
 	if changed != (changes{}) {
 		heading = entry(changeKeys[changed].heading)
@@ -132,10 +158,7 @@ func (s Site) Changed(header Header, booking Booking, before dems.Caption) *Mess
 	if was != nil {
 		p.note(entry("mail.changed.previously", "details", was))
 	}
-	p.paragraph(entry("mail.changed.stillValid"))
-	p.tickets(booking.Tickets)
-	p.closeBooking(booking)
-	return p.finish(heading, event)
+	return p, heading
 }
 
 func (p *page) tickets(tickets []dems.Ticket) {

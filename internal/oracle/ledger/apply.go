@@ -17,6 +17,7 @@ import (
 //     or beyond the monthly limit.
 //   - No request that waits fits, and a freed seat goes to the first in line whose request does.
 //   - No hold expires and no list closes early, by the time of the change.
+//   - Only an offer is extended, by at most three days, and not beyond the end of sales or the start.
 //   - An order is as its change says, and never partly there.
 //   - No ticket gets a former number, is checked in twice, or once it is, is cancelled by others than managers.
 //   - A replacement ends an unused ticket of the same seat. From level 4 on, a moved ticket keeps its number.
@@ -24,7 +25,8 @@ import (
 //   - Former places are those that the tickets had. An order that is taken over ends as a whole.
 //   - Only a put that names ticket types changes those of seats, and it gives new seats only types that their event lists.
 //   - A revision is higher than all former ones of its event or order.
-//   - A change of dates, times or venue has the former values, and names everybody who has a seat.
+//   - A change of dates, times or venue has the former values, and names everybody who has a seat. From level 11
+//     on, it also names the waiting list.
 //   - A removal moves bookings only to the events that it may move them to, and counts the used tickets.
 //   - An archive moves and cancels nobody, and lists exactly the orders that go on.
 //
@@ -60,7 +62,7 @@ func (l *Ledger) Apply(c *dems.Change) error {
 	return nil
 }
 
-// operate applies the operation of a change. A timed change has only effects.
+// operate applies the operation of a change. A timed change has only effects, unless it extends an offer.
 func (l *Ledger) operate(c *dems.Change) {
 	switch c.Op {
 	case dems.AddEvent:
@@ -96,6 +98,10 @@ func (l *Ledger) operate(c *dems.Change) {
 	case dems.PutPlan, dems.RemovePlan:
 		l.changePlan(c)
 	default:
+		if c.Timed == dems.ExtendOffer {
+			l.extend(l.event(c.Event), c)
+			return
+		}
 		if c.Timed == dems.OpenSales {
 			l.open(l.event(c.Event), c.Time)
 		}
@@ -111,6 +117,40 @@ func (l *Ledger) open(e *event, now time.Time) {
 		l.objectf("the sales of %s open early", e.key)
 	}
 	e.mayAwaitOpening = false
+}
+
+// extend applies the extension of an offer.
+func (l *Ledger) extend(e *event, c *dems.Change) {
+	at := e.holdOf(c.Customer, dems.Party{})
+	if at < 0 || !e.customers[c.Customer].holds[at].offer {
+		l.objectf("%s has no offer for %s", c.Customer, e.key)
+		return
+	}
+
+	h := &e.customers[c.Customer].holds[at]
+	gain := c.Expires.Sub(h.expires)
+	h.expires = c.Expires
+	h.gained += gain
+	switch closes := e.details.Closes; {
+	case gain <= 0 || !c.Expires.After(c.Time):
+		l.objectf("the offer to %s gains no time", c.Customer)
+	case h.gained > 3*24*time.Hour:
+		l.objectf("the offer to %s has gained %v", c.Customer, h.gained)
+	case !closes.IsZero() && c.Expires.After(closes):
+		l.objectf("the offer to %s outlasts the sales of %s", c.Customer, e.key)
+	case c.Expires.After(e.latestStart()):
+		l.objectf("the offer to %s outlasts the start of %s", c.Customer, e.key)
+	}
+}
+
+// latestStart returns a time by which e has started, whatever its time zone, which changes don't show.
+func (e *event) latestStart() time.Time {
+	day := e.chronology().Date
+	hour, minute := 17, 0 // the last slot begins then
+	if e.details.StartTime != 0 {
+		hour, minute = e.details.StartTime.Clock()
+	}
+	return time.Date(2000+int(day.Year), time.Month(day.Month), int(day.Day), hour+12, minute, 0, 0, time.UTC)
 }
 
 // baseline holds what inspect needs to compare an event with its state before the current change.

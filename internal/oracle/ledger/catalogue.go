@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 func (l *Ledger) hasType(key dems.EventKey) bool {
@@ -70,6 +71,9 @@ func (l *Ledger) checkNotice(e *event, c *dems.Change, isMoved bool) {
 		l.objectf("%s has other former values, or keeps them", e.key)
 	case !e.isSeated(c.Holders):
 		l.objectf("the holders are not the %d customers who have a seat at %s", len(e.seated()), e.key)
+	case len(c.Waitlist) == 0 && !feature.Has(l.level, feature.WaitingListMail):
+	case !slices.EqualFunc(c.Waitlist, e.waits, func(named dems.UserID, w wait) bool { return named == w.customer }):
+		l.objectf("the change does not name the %d customers who wait for %s", len(e.waits), e.key)
 	}
 }
 

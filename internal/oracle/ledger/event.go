@@ -73,6 +73,7 @@ type hold struct {
 	dems.Party
 	expires time.Time
 	offer   bool
+	gained  time.Duration // by the extensions that the ledger has seen
 }
 
 type wait struct {

@@ -32,7 +32,7 @@ func (l *Ledger) load(line *dems.ExportLine) {
 			e.checkIn(l.issue(e, line.Customer, seatOf(line.Party, i), t.Number), t.CheckedIn, t.Outside)
 		}
 	case dems.ExportHold:
-		l.hold(l.event(key), line.Customer, hold{line.Party, line.Expires, line.Offer})
+		l.hold(l.event(key), line.Customer, hold{Party: line.Party, expires: line.Expires, offer: line.Offer})
 	case dems.ExportWait:
 		l.join(l.event(key), wait{line.Customer, line.Party}, line.Position)
 	}

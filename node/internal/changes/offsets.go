@@ -37,7 +37,7 @@ type Zones struct {
 }
 
 // neededZones returns the sorted names of the zones whose offsets the state will need after change, and the offsets
-// that it has now. change may be the zero Change. No zones are needed while closeAtEnd is off.
+// that it has now. change may be the zero Change. No zones are needed while no rule uses them.
 func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []cluster.ZoneOffsets) {
 	c.State.View(func(machine *fsm.Machine) {
 		zones, offsets, areNeeded := machine.Zones()

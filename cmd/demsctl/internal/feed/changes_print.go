@@ -92,6 +92,9 @@ func writeChange(text *strings.Builder, c *dems.Change, nameOf func(string) stri
 	for _, holder := range c.Holders {
 		fmt.Fprintf(text, "  %s keeps a seat\n", holder)
 	}
+	for _, waiting := range c.Waitlist {
+		fmt.Fprintf(text, "  %s was on the waiting list\n", waiting)
+	}
 
 	if c.Replaced != nil {
 		fmt.Fprintf(text, "  ticket %d of %s is void\n", c.Replaced.Number, c.Replaced.Customer)
@@ -180,6 +183,9 @@ func changeSubject(c *dems.Change, nameOf func(string) string) string {
 	}
 	if c.Outcome != dems.NoOutcome {
 		subject += ": " + c.Outcome.String() + cli.Until(c.Expires)
+	}
+	if c.Timed == dems.ExtendOffer {
+		subject += ": offered" + cli.Until(c.Expires)
 	}
 
 	if c.Again {

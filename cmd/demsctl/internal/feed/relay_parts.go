@@ -17,7 +17,7 @@ const (
 )
 
 // dividedLists are the JSON lists in a change that can be long, and are therefore divided among its parts.
-var dividedLists = []string{"affected", "effects", "holders", "archived.orders"}
+var dividedLists = []string{"affected", "effects", "holders", "waitlist", "archived.orders"}
 
 // partsSent is the progress of a change that is sent in parts. Splitting is deterministic, so size is enough to
 // recreate the same parts after a restart.

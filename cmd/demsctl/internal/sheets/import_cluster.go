@@ -50,11 +50,23 @@ func (c importCluster) Read(ctx context.Context, query importer.Query, each func
 		if err == nil && bookings && query.Holds {
 			err = readHeldSeats(ctx, c.api, event, each)
 		}
+		if err == nil && bookings && query.Waits {
+			err = c.readWaitLines(ctx, event, each)
+		}
 		if err != nil && dems.CodeOf(err) != dems.EventNotFound {
 			return err
 		}
 	}
 	return nil
+}
+
+// readWaitLines calls each for every entry on the waiting list of event.
+func (c importCluster) readWaitLines(ctx context.Context, event dems.EventKey, each func(dems.ExportLine) error) error {
+	_, guests, err := readWaits(ctx, c.api, event)
+	for i := 0; err == nil && i < len(guests); i++ {
+		err = each(dems.ExportLine{Kind: dems.ExportWait, Event: dems.EventView{Key: event}, Customer: guests[i].Customer})
+	}
+	return err
 }
 
 // lastChangeIn returns the change feed's current log index, which a page of city's events must have reached to be up to

@@ -34,6 +34,7 @@ var rules = map[string]rule{
 	// The copy has no holds outside orders, waiting lists, event types or seating plans, and keeps only the first check-in.
 	"holdSeat":      noRowsOfItsOwn,
 	"releaseHold":   noRowsOfItsOwn,
+	"extendOffer":   noRowsOfItsOwn,
 	"joinWaitlist":  noRowsOfItsOwn,
 	"leaveWaitlist": noRowsOfItsOwn,
 	"addType":       noRowsOfItsOwn,

@@ -31,7 +31,7 @@ func (s *session) Read(ctx context.Context, query importer.Query, each func(dems
 	}
 
 	for event, bookings := range query.Events {
-		if err := s.readEvent(ctx, event, bookings, query.Holds, each); err != nil {
+		if err := s.readEvent(ctx, event, bookings, &query, each); err != nil {
 			return err
 		}
 	}
@@ -85,8 +85,8 @@ func (s *session) browse(ctx context.Context, wanted dems.Browse, since uint64, 
 }
 
 // readEvent calls each for the event with key, if it exists. If bookings is set, it also calls each for the event's
-// booked seats and, if holds is set too, for its held seats.
-func (s *session) readEvent(ctx context.Context, key dems.EventKey, bookings, holds bool,
+// booked seats, and for its held seats and its waiting list if query asks for them.
+func (s *session) readEvent(ctx context.Context, key dems.EventKey, bookings bool, query *importer.Query,
 	each func(dems.ExportLine) error) error {
 	found, err := s.read(ctx, dems.Command{Op: dems.GetEvent, Event: key})
 	if err != nil || found.Code != dems.OK {
@@ -97,8 +97,11 @@ func (s *session) readEvent(ctx context.Context, key dems.EventKey, bookings, ho
 	if err == nil && bookings && found.Event.Booked > 0 {
 		err = s.readSeats(ctx, key, dems.ExportBooking, each)
 	}
-	if err == nil && bookings && holds && found.Event.Held > 0 {
+	if err == nil && bookings && query.Holds && found.Event.Held > 0 {
 		err = s.readSeats(ctx, key, dems.ExportHold, each)
+	}
+	if err == nil && bookings && query.Waits && found.Event.Waiting > 0 {
+		err = s.readWaits(ctx, key, each)
 	}
 	return err
 }
@@ -151,6 +154,22 @@ func (s *session) readSeats(ctx context.Context, event dems.EventKey, kind dems.
 	}
 }
 
+// readWaits calls each for every entry on the waiting list of event.
+func (s *session) readWaits(ctx context.Context, event dems.EventKey, each func(dems.ExportLine) error) error {
+	command := dems.Command{Op: dems.ListWaitlist, Event: event, Limit: dems.MaxPage}
+	for more := true; more; more = command.After != 0 {
+		page, err := s.read(ctx, command)
+		for i := 0; err == nil && i < len(page.Waits); i++ {
+			err = each(dems.ExportLine{Kind: dems.ExportWait, Event: dems.EventView{Key: event}, Customer: page.Waits[i].Customer})
+		}
+		if err != nil {
+			return err
+		}
+		command.After = page.Next
+	}
+	return nil
+}
+
 func (s *session) read(ctx context.Context, command dems.Command) (*dems.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.config.Deadline)
 	defer cancel()
@@ -187,7 +206,7 @@ func (s *session) Ask(ctx context.Context, questions []dems.Command, found func(
 	return nil
 }
 
-// exportReader is a writer that parses an export, and calls each for every event, booking and hold in it.
+// exportReader is a writer that parses an export, and calls each for every event, booking, hold and waiting-list entry in it.
 type exportReader struct {
 	each func(dems.ExportLine) error
 	rest []byte // the start of a line whose end hasn't arrived yet
@@ -229,7 +248,7 @@ func (r *exportReader) pass(text []byte) error {
 	if err := json.Unmarshal(text, &line); err != nil {
 		return fmt.Errorf("read a line of the export: %w", err)
 	}
-	if line.Kind != dems.ExportEvent && line.Kind != dems.ExportBooking && line.Kind != dems.ExportHold {
+	if line.Kind != dems.ExportEvent && line.Kind != dems.ExportBooking && line.Kind != dems.ExportHold && line.Kind != dems.ExportWait {
 		return nil
 	}
 	if line.Kind != dems.ExportEvent {

@@ -193,5 +193,5 @@ func changeNames() string {
 		}
 	}
 	return fmt.Sprintf("The operation (%s), or a timed change (%s, %s or %s).", strings.Join(all, ", "),
-		dems.ExpireHold, dems.OpenSales, dems.CloseSales)
+		dems.ExpireHold, dems.ExtendOffer, dems.OpenSales, dems.CloseSales)
 }
