@@ -68,7 +68,7 @@ func TestWaitingListRulesOfLevel11(t *testing.T) {
 	s.expect(200, "GET"+gala+"/audience", "", `"waitlist":{"recipients":1,"unreachable":0,"unreachableIDs":[]}`)
 	s.with("Idempotency-Key", "k").expect(202, writeToGala, letter, `"recipients":2`)
 	s.expect(200, "PUT"+gala, `{"venue":"Cellar"}`)
-	s.as("TORC:g3").expect(200, "GET /v1/changes", "", `"holders":[],"waitlist":["TORC:g3"]`)
+	s.expect(200, "GET /v1/changes", "", `"holders":["TORC:g1","TORC:g2"],"waitlist":["TORC:g3"]`)
 
 	s.as("TORC:g3").expect(200, "DELETE /v1/customers/TORC:g3/contact", "")
 	s.expect(200, "GET"+gala, "", `"waiting":0`)

@@ -35,6 +35,8 @@ func TestManagerEmailsGuests(t *testing.T) {
 	managerCorrectsAddress(w, server)
 
 	send(http.MethodPut, "/v1/customers/TORC:eve/contact", `{"name":"Eve;=Late","email":"eve@example.org"}`)
+	send(http.MethodPut, "/v1/customers/TORC:fay/contact", `{"name":"Fay Gold"}`)
+	send(http.MethodPut, "/v1/customers/TORC:gus/contact", `{"name":"Gus Hill"}`)
 	for _, customer := range []string{"TORC:fay", "TORC:eve", "TORC:gus"} {
 		send(http.MethodPost, "/v1/customers/"+customer+"/waits", `{"eventType":"seminar","eventID":"TOR:pottery"}`)
 	}

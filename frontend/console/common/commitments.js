@@ -2,6 +2,7 @@
 
 import {labelOf} from './captions.js';
 import {Failure, asFailure} from './failure.js';
+import {hasFeature} from './features.js';
 import {customerPath, orderPath} from './ids.js';
 import {t} from './language.js';
 import {changed, html} from './markup.js';
@@ -11,9 +12,6 @@ import {keyOf, labelled} from './words.js';
 
 /** goneCodes mean that there was nothing left to end, for example because an earlier response was lost. */
 const goneCodes = ['not_waiting', 'not_held', 'not_booked', 'order_not_found'];
-
-/** erasedWaitsLevel is the feature level from which an erasure itself ends waiting-list entries and offers. */
-const erasedWaitsLevel = 11;
 
 /** @typedef {{path: string, label: string}} Commitment A DELETE request for its path ends it. */
 /** @typedef {{seats: boolean, waits: boolean}} Wanted Which lists of Commitments to end. */
@@ -57,7 +55,7 @@ export class Commitments {
    * @param {boolean} cancelsSeats
    */
   prepareErasure(cancelsSeats) {
-    return this.end({seats: cancelsSeats, waits: (this.session.registry.value?.level ?? 0) < erasedWaitsLevel});
+    return this.end({seats: cancelsSeats, waits: !hasFeature(this.session, 'erasedWaits')});
   }
 
   /**
