@@ -2,7 +2,6 @@
 
 import {labelOf} from './captions.js';
 import {Failure, asFailure} from './failure.js';
-import {hasFeature} from './features.js';
 import {customerPath, orderPath} from './ids.js';
 import {t} from './language.js';
 import {changed, html} from './markup.js';
@@ -55,7 +54,7 @@ export class Commitments {
    * @param {boolean} cancelsSeats
    */
   prepareErasure(cancelsSeats) {
-    return this.end({seats: cancelsSeats, waits: !hasFeature(this.session, 'erasedWaits')});
+    return this.end({seats: cancelsSeats, waits: !this.session.erasureEndsWaits});
   }
 
   /**

@@ -3,6 +3,7 @@
 import {Action} from './action.js';
 import {Api} from './api.js';
 import {hasEnded} from './ended.js';
+import {hasFeature} from './features.js';
 import {Halls} from './halls.js';
 import {cityOf, customerPath, roleOf} from './ids.js';
 import {t} from './language.js';
@@ -82,6 +83,11 @@ export class Session {
     addEventListener('draw', () => {
       this.#setup ??= performance.now() < until ? this.api.marks.setup : undefined;
     }, {signal: this.#ended.signal});
+  }
+
+  /** @returns {boolean} whether the cluster ends a customer's waiting-list entries and offers with an erasure */
+  get erasureEndsWaits() {
+    return hasFeature(this, 'erasedWaits');
   }
 
   get #setupLoads() {
