@@ -51,6 +51,9 @@ type Settings struct {
 	// CloseWhenOver closes an event's sales automatically once the event is over. In an update, nil keeps the current
 	// value.
 	CloseWhenOver *bool `json:"closeWhenOver,omitzero"`
+	// CloseCustomWhenOver is like CloseWhenOver, but applies only to events with custom IDs. It is on by default, and exists
+	// from feature level 11 on. In an update, nil keeps the current value.
+	CloseCustomWhenOver *bool `json:"closeCustomWhenOver,omitzero"`
 	// CloseAtEnd closes an event's sales when it ends in its city's time zone, unless the event has its own Closes
 	// or the city has no zone. In an update, nil keeps the current value.
 	CloseAtEnd *bool `json:"closeAtEnd,omitzero"`
@@ -61,6 +64,16 @@ type Settings struct {
 
 // ClosesWhenOver reports whether CloseWhenOver is on.
 func (s Settings) ClosesWhenOver() bool { return s.CloseWhenOver != nil && *s.CloseWhenOver }
+
+// ClosesCustomWhenOver reports whether CloseCustomWhenOver is on.
+func (s Settings) ClosesCustomWhenOver() bool {
+	return s.CloseCustomWhenOver != nil && *s.CloseCustomWhenOver
+}
+
+// ClosesEventWhenOver reports whether a setting closes the sales of the event id once it is over.
+func (s Settings) ClosesEventWhenOver(id EventID) bool {
+	return s.ClosesWhenOver() || s.ClosesCustomWhenOver() && id.IsOwn()
+}
 
 // ClosesAtEnd reports whether CloseAtEnd is on.
 func (s Settings) ClosesAtEnd() bool { return s.CloseAtEnd != nil && *s.CloseAtEnd }
@@ -330,6 +343,22 @@ func LastDayOf(id EventID, details *Details) Date {
 
 	year, month, dayOfMonth := localTime(day, lastMinute).Date()
 	return Date{Year: uint8(year - 2000), Month: uint8(month), Day: uint8(dayOfMonth)}
+}
+
+// StartShift returns how far the start of the event id moves on the clocks of its city, if its details change from before
+// to after. Its end of sales moves as far. Adding or clearing the start time moves nothing, because an event without one
+// doesn't begin at midnight. Neither does clearing the date, which is rejected.
+func StartShift(id EventID, before, after Details) time.Duration {
+	from, to := cmp.Or(id.Date, before.Date), cmp.Or(id.Date, after.Date)
+	if !to.Valid() {
+		return 0
+	}
+
+	minutes := 0
+	if before.StartTime != 0 && after.StartTime != 0 {
+		minutes = int(after.StartTime) - int(before.StartTime)
+	}
+	return localTime(to, minutes).Sub(localTime(from, 0))
 }
 
 // Start returns the event's position in chronological order.

@@ -76,6 +76,11 @@ func (c *Client) PutCloseWhenOver(ctx context.Context, closes bool) (*SettingsVi
 	return c.putSettings(ctx, map[string]bool{"closeWhenOver": closes})
 }
 
+// PutCloseCustomWhenOver is like PutSettings, but changes only CloseCustomWhenOver.
+func (c *Client) PutCloseCustomWhenOver(ctx context.Context, closes bool) (*SettingsView, error) {
+	return c.putSettings(ctx, map[string]bool{"closeCustomWhenOver": closes})
+}
+
 // PutCloseAtEnd is like PutSettings, but changes only CloseAtEnd.
 func (c *Client) PutCloseAtEnd(ctx context.Context, closes bool) (*SettingsView, error) {
 	return c.putSettings(ctx, map[string]bool{"closeAtEnd": closes})

@@ -95,6 +95,7 @@ const (
 	contactVersionsSeed
 	outboxSummarySeed
 	outboxRecordSeed
+	proofCutoffSeed
 
 	unsentOfferSeed uint64 = 60
 )
@@ -266,6 +267,7 @@ func (s *state) sums(p *pace) (cities []sum, common sum) {
 	}
 	common.addSum(s.catalogue.recompute())
 	common.addSum(s.contacts.recompute(p))
+	common.addSum(s.cutoffs.recompute(p))
 	common.addSum(s.outbox.recompute(p))
 	common.addSum(s.registry.recompute())
 	common.addSum(s.sessions.recompute())

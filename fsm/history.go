@@ -57,6 +57,7 @@ type pendingFact struct {
 	before        *dems.Details     // the previous dates, times and venue of a rescheduled event
 	holders       []dems.UserID     // the customers who have seats of that event
 	waitlist      []dems.UserID     // and those who wait for it
+	patch         *dems.Patch       // what an addEvent has changed, if that is more than its command says
 	formerTickets uint32            // of the order that a putOrder has updated
 	dropsDrawing  bool              // a putPlan has removed the plan's drawing, explicitly or because it no longer fits
 
@@ -75,6 +76,9 @@ func (p *pendingFact) copyTo(f *cluster.Fact) {
 	f.Waitlist = p.waitlist
 	f.FormerTickets = p.formerTickets
 
+	if p.patch != nil {
+		f.Command.Patch = p.patch
+	}
 	if p.dropsDrawing {
 		// Consumers of the change feed must learn that the drawing is gone, so the fact shows a command that removes it
 		// explicitly. The plan is copied because it still belongs to the real command.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -84,7 +85,9 @@ If the cluster requires a token, set DEMS_TOKEN. For details, run "demsctl help 
 			"or ~/.local/state/dems/logs)")
 	flags.StringVarP(&p.Output, "output", "o", "table",
 		"output format: table, or json for the front end's unmodified response")
-	flags.BoolVar(&p.NoNames, "no-names", false, "do not add customers' names and addresses to lists and tickets")
+	flags.BoolVar(&p.Names, "names", false,
+		"show customers' names and addresses in lists, tickets and import previews, even if the output is not a terminal")
+	flags.BoolVar(&p.NoNames, "no-names", false, "do not show those names and addresses, even in a terminal")
 	root.AddCommand(operations(p)...)
 	root.AddCommand(registryCommand(p), clusterCommand(p), incidentsCommand(p), logCommand(p), snapshotCommand(p),
 		faultCommand(p), shellCommand(p), tokenCommand(p), revokeCommand(p),
@@ -102,8 +105,12 @@ If the cluster requires a token, set DEMS_TOKEN. For details, run "demsctl help 
 
 // readFlags takes flags that were not given from the environment, and checks the global ones.
 func readFlags(p *cli.Program, command *cobra.Command) error {
+	asksForNames := command.Flags().Changed("names") && p.Names && !p.NoNames
 	if err := p.ReadFlags(command, variablePrefix); err != nil {
 		return err
+	}
+	if asksForNames { // the command line overrides DEMSCTL_NO_NAMES
+		p.NoNames = false
 	}
 
 	p.Output = strings.ToLower(p.Output)
@@ -130,7 +137,12 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 		fmt.Fprintln(p.Stderr, string(problemDocument(failed)))
 		return
 	}
-	fmt.Fprintf(p.Stderr, "demsctl: %s%s\n", p.Place, cli.Printable(err.Error()))
+	message := err.Error()
+	if ok {
+		detail := cmp.Or(failed.Detail, failed.Code.Advice())
+		message = strings.Replace(message, detail, cli.InOwnTerms(detail), 1)
+	}
+	fmt.Fprintf(p.Stderr, "demsctl: %s%s\n", p.Place, cli.Printable(message))
 	if ok && failed.Key != "" && cli.ExitStatus(err) == cli.ExitIndeterminate {
 		fmt.Fprintf(p.Stderr, "demsctl: to find out the outcome, run the same command again with --idempotency-key %s\n",
 			failed.Key)
@@ -157,7 +169,10 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 	}
 	if ok && failed.Code == dems.HasBookings {
 		fmt.Fprintln(p.Stderr, "demsctl: pass --bookings rebook or --bookings cancel; add --dry-run to see what "+
-			"each would do")
+			"each would do. For a past event, use demsctl event archive")
+	}
+	if ok && failed.Code == dems.ClosesCannotMove {
+		fmt.Fprintln(p.Stderr, "demsctl: run the command again with --closes or --clear closes")
 	}
 	if ok && failed.Code == dems.HistoryGone && command.Name() == "changes" {
 		fmt.Fprintln(p.Stderr, "demsctl: to recover, load an export (GET /v1/export) into your application, and continue "+

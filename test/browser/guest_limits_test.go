@@ -87,14 +87,17 @@ func TestAccountLimitIsARejection(t *testing.T) {
 	t.Run("accounts", func(t *testing.T) {
 		s := s.in(t)
 		w := s.openPhone(s.url + "/#who")
-		code, _ := s.askForCode(w, "bob@example.org")
 		for range dailyAccounts {
+			code, _ := harness.AwaitSignIn(t, s.delivered, "bob@example.org", func() {
+				s.manage(http.MethodPost, "/v1/sign-ins", `{"email":"bob@example.org"}`)
+			})
 			var created struct{ CustomerID string }
 			response := s.manage(http.MethodPost, "/v1/account-tokens", fmt.Sprintf(`{"email":"bob@example.org","code":%q,"name":"Bob"}`, code))
 			harness.MustSucceed(t, json.Unmarshal([]byte(response), &created))
 			s.manage(http.MethodDelete, "/v1/customers/"+created.CustomerID+"/contact", "")
 		}
 
+		code, _ := s.askForCode(w, "bob@example.org")
 		w.submitField("#code", code)
 		w.submitField("#name", "Bob Roy")
 		w.has(1, "[role=alert]")
@@ -104,7 +107,7 @@ func TestAccountLimitIsARejection(t *testing.T) {
 
 func TestPaidWaitingListIsNotOffered(t *testing.T) {
 	t.Parallel()
-	s := startGuestSite(t, "--no-paid-holds")
+	s := startGuestSite(t)
 	for _, name := range []string{"paid", "free"} {
 		s.manage(http.MethodPut, "/v1/events/seminar/TOR:"+name, fmt.Sprintf(`{"title":"Full","date":"2093-06-12","capacity":1,"paid":%t}`, name == "paid"))
 		s.manage(http.MethodPost, "/v1/customers/TORC:first/bookings", fmt.Sprintf(`{"eventType":"seminar","eventID":"TOR:%s"}`, name))

@@ -3,6 +3,8 @@
 /** firstLevels has the first feature level of each feature. */
 const firstLevels = {
   erasedWaits: 11,
+  keptCapacity: 11,
+  movingCloses: 11,
 };
 
 /**

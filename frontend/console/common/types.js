@@ -111,6 +111,15 @@
  * @property {string} token the address that gives tokens
  * @property {string} [scope]
  * @property {string} [audience]
+ * @property {boolean} [sendsIssuer] whether its responses always say who has sent them
+ */
+
+/**
+ * @typedef {object} Settings
+ * @property {number | null} monthlyLimit
+ * @property {boolean} [closeAtEnd]
+ * @property {boolean} [closeWhenOver]
+ * @property {boolean} [closeCustomWhenOver]
  */
 
 /**

@@ -26,9 +26,11 @@ const (
 
 // Zones is what a Changer needs to keep the UTC offsets of the cities' time zones in the state.
 //
-// The setting closeAtEnd closes an event's sales when the event ends, in local time. The state machine cannot use the
-// node's tz database for that, because databases differ between nodes. The leader therefore puts the offsets into the
-// log. It uses what a majority of the voters' databases confirms, so its own counts no more than any other. It appends
+// The setting closeAtEnd closes an event's sales when the event ends, in local time, and a postponement moves the end
+// of sales by local time. The state machine cannot use the node's tz database for that, because databases differ between
+// nodes. The leader therefore puts the offsets into the log.
+//
+// It uses what a majority of the voters' databases confirms, so its own counts no more than any other. It appends
 // an entry only if the offsets differ from those in the state, so an idle cluster's log does not grow.
 type Zones struct {
 	Database Database
