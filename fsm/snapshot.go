@@ -109,7 +109,9 @@ const (
 	outboxSummaryBlock
 	outboxRecordBlock
 	proofCutoffBlock // of level 11
-	blockKindCount
+
+	unsentOfferBlock blockKind = 50 // of level 11; the kinds directly before it are unused
+	blockKindCount             = unsentOfferBlock + 1
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -178,4 +180,5 @@ func writeBlocks(out *snapshotWriter, m *state) {
 	out.writeContacts(&m.contacts)
 	out.writeOutbox(&m.outbox)
 	out.writeCutoffs(&m.cutoffs)
+	out.writeUnsentOffers(&m.outbox)
 }

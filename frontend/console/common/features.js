@@ -2,6 +2,7 @@
 
 /** firstLevels has the first feature level of each feature. */
 const firstLevels = {
+  erasedWaits: 11,
   keptCapacity: 11,
   movingCloses: 11,
 };
