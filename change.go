@@ -391,6 +391,9 @@ func (c *Change) parameters() ParameterSet {
 	if !c.OverLimit {
 		set &^= 1 << ParamOverLimit
 	}
+	if c.Op == CancelEvent { // consumers know the types of the cancelled tickets, so the feed doesn't repeat them
+		set &^= 1 << ParamSeatTypes
+	}
 	return set
 }
 

@@ -94,8 +94,9 @@ var descriptions = [opCount]Description{
 		Lookup:     GetBooking,
 		rules: []Code{
 			EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld, SalesClosed, TooManySeats, EventFull,
-			UnknownPlace, PlaceTaken, NotTogether, MonthlyLimit,
+			UnknownPlace, PlaceTaken, NotTogether, MonthlyLimit, AmbiguousTickets,
 		},
+		advice: map[Code]string{AmbiguousTickets: ambiguousOffer},
 	},
 	GetBookingSchedule: {
 		Name:       "getBookingSchedule",
@@ -129,8 +130,9 @@ var descriptions = [opCount]Description{
 		Path:     "/v1/customers/{customerID}/swaps",
 		rules: []Code{
 			NotBooked, InOrder, AlreadyCheckedIn, SameEvent, EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld,
-			SalesClosed, TooManySeats, EventFull, NotTogether, MonthlyLimit,
+			SalesClosed, TooManySeats, EventFull, NotTogether, MonthlyLimit, AmbiguousTickets,
 		},
+		advice: map[Code]string{AmbiguousTickets: ambiguousOffer},
 	},
 	GetEvent: {
 		Name:       "getEvent",
@@ -204,14 +206,14 @@ var descriptions = [opCount]Description{
 		Permission: CustomerOrManager,
 		Effect:     Adds,
 		Level:      2,
-		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeats, ParamCategory, ParamApart),
-		Optional:   setOf(ParamSeats, ParamCategory, ParamApart),
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeats, ParamCategory, ParamApart, ParamSeatTypes),
+		Optional:   setOf(ParamSeats, ParamCategory, ParamApart, ParamSeatTypes),
 		Method:     "POST",
 		Path:       "/v1/customers/{customerID}/waits",
 		Lookup:     GetBookingSchedule,
 		rules: []Code{
 			EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld, AlreadyWaiting, SalesClosed, TooManySeats,
-			SeatsAvailable, MonthlyLimit, WaitlistFull,
+			SeatsAvailable, MonthlyLimit, WaitlistFull, UnknownTicketType,
 		},
 		advice: map[Code]string{
 			TooManySeats: "The party is larger than seatsPerCustomer allows, or than the event could ever seat. " +
@@ -268,7 +270,7 @@ var descriptions = [opCount]Description{
 		rules: []Code{
 			InvalidEventID, InvalidEventType, AlreadyBooked, EventNotFound, UnknownCategory, AlreadyCheckedIn,
 			SalesClosed, TooManySeats, EventFull, UnknownPlace, PlaceTaken, NotTogether, MonthlyLimit, TooManyHolds,
-			PreconditionFailed, OrderNotFound, UnknownTicketType,
+			PreconditionFailed, OrderNotFound, UnknownTicketType, AmbiguousTickets,
 		},
 		advice: map[Code]string{
 			OrderNotFound: "The order in fromOrder does not exist or is not held. It may have expired, or been booked or taken " +
@@ -417,7 +419,24 @@ var descriptions = [opCount]Description{
 				"if it is booked.",
 		},
 	},
+	SetTicketType: {
+		Name:       "setTicketType",
+		Permission: TicketHolder,
+		Effect:     Changes,
+		Level:      11,
+		Parameters: setOf(ParamTicket, ParamTicketType),
+		Method:     "PUT",
+		Path:       "/v1/tickets/{ticket}/type",
+		rules:      []Code{UnknownTicket, UnknownTicketType},
+		advice: map[Code]string{
+			ForbiddenRole: "Only shops and managers can change the type of a ticket for a paid event. " +
+				"Door staff cannot change any ticket's type.",
+		},
+	},
 }
+
+const ambiguousOffer = "The offered seats have different ticket types, and the request does not show which of them to keep. " +
+	"Book all of them, or send an order that lists the ticketTypes to keep."
 
 // Ops returns all operations in numerical order.
 func Ops() []Op {

@@ -90,6 +90,7 @@ const (
 	OutboxFull
 	EventFinished
 	AccountLimit
+	AmbiguousTickets
 	codeCount
 )
 
@@ -256,6 +257,9 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"The event has finished, so its guests get no more messages."},
 	AccountLimit: {"account_limit", "Daily limit reached",
 		"This account or email address has reached a daily limit. Try again later, or ask the organiser to book for you."},
+	AmbiguousTickets: {"ambiguous_tickets", "Ambiguous tickets",
+		"The request does not show which tickets to keep, or which ticket gets which type. List the ticketTypes of the seats " +
+			"to keep, including all used tickets. To cancel one ticket or change its type, use its ticket number."},
 }
 
 // Valid reports whether the code exists.

@@ -43,6 +43,7 @@ const (
 	PutPlan
 	RemovePlan
 	ReseatTicket // moves a ticket to another seat
+	SetTicketType
 	opCount
 )
 
@@ -124,8 +125,8 @@ type Command struct {
 	Label    string        `json:"label,omitzero"`   // addType only; "" keeps the current label
 	To       EventKey      `json:"to,omitzero"`      // removeEvent and previewRemoval: the event to move bookings to
 
-	// Party contains the parameters seats, category, orderID, ticket, places and apart, as far as the operation takes
-	// them. Seats is 0 if the client sent neither seats nor places.
+	// Party contains the parameters seats, category, orderID, ticket, places, apart and ticketTypes, as far as the operation
+	// takes them. Seats is 0 if the client sent neither seats nor places.
 	Party
 	Items    *[]Item    `json:"items,omitzero"`    // putOrder only; must not be modified
 	OnlyHeld bool       `json:"onlyHeld,omitzero"` // cancelOrder and listBookings: state=held
@@ -136,6 +137,8 @@ type Command struct {
 	Place     string    `json:"place,omitzero"`     // reseatTicket
 	FromOrder *OrderKey `json:"fromOrder,omitzero"` // putOrder: the held order to take over; must not be modified
 	Exchange  bool      `json:"exchange,omitzero"`  // reseatTicket: exchange seats with the ticket that has Place
+
+	Retyping *Retyping `json:"retyping,omitzero"` // setTicketType; must not be modified
 
 	// CapacityFollows makes addEvent set an automatic capacity, which is calculated from the seating plan and the
 	// categories. It corresponds to a capacity of null in the API, and Capacity must be 0. In a Change, it reports that
@@ -192,6 +195,9 @@ func (c *Command) Extensions() ParameterSet {
 	}
 	if c.Apart {
 		set = set.With(ParamApart)
+	}
+	if c.TicketTypes != "" {
+		set = set.With(ParamSeatTypes)
 	}
 	if c.CapacityFollows {
 		set = set.With(ParamCapacity)
@@ -382,6 +388,9 @@ type Request struct {
 	Exchange  string // true or false
 	FromOrder string // as a JSON object
 	Drawing   string // as a JSON object, or null
+
+	SeatTypes  string // the parameter ticketTypes of joinWaitlist, as a JSON list
+	TicketType string
 
 	Version string // as a JSON number
 	OnSale  string // for browseEvents: true or false

@@ -24,8 +24,8 @@ type Party struct {
 	Ticket uint64 `json:"ticket,omitzero"`
 	// Places contains the seat numbers, in the same order as the tickets. It is empty for unnumbered seats.
 	Places PlaceList `json:"places,omitzero"`
-	// TicketTypes contains each seat's ticket type, in the same order. It is empty if no seat has a type. It is also
-	// empty in requests, because only order items can specify ticket types.
+	// TicketTypes contains each seat's ticket type, in the same order. It is empty if no seat has a type. Outside of
+	// an order's items, only joinWaitlist accepts ticket types.
 	TicketTypes TicketTypes `json:"ticketTypes,omitzero"`
 }
 
@@ -44,7 +44,8 @@ type Item struct {
 	Apart  bool      `json:"apart,omitzero"` // requests only: the seats don't have to be next to each other
 
 	// TicketTypes contains a ticket type, or none, for each seat. It is in the same order as Places, or as the tickets
-	// if Places is empty. If a request leaves it empty, the seats keep their types.
+	// if Places is empty. If a request leaves it empty, the seats keep their types. From feature level 11, they also keep
+	// them if a request lists the same types in another order.
 	TicketTypes TicketTypes `json:"ticketTypes,omitzero"`
 }
 

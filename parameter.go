@@ -63,6 +63,8 @@ const (
 	ParamOverLimit
 	ParamScannedAt
 	ParamCheckedIn
+	ParamSeatTypes // ticketTypes, with one type for each seat; ParamTicketTypes is the event's list of the same name
+	ParamTicketType
 )
 
 // The details after the first eight.
@@ -87,7 +89,8 @@ const (
 	// typeParameters are the parameters that contain an event type.
 	typeParameters ParameterSet = 1<<ParamEventType | 1<<ParamNewEventType | 1<<ParamOldEventType | 1<<ParamTo
 	// partyParameters are the fields of a Party.
-	partyParameters ParameterSet = 1<<ParamSeats | 1<<ParamCategory | 1<<ParamOrderID | 1<<ParamTicket | placeParameters
+	partyParameters ParameterSet = 1<<ParamSeats | 1<<ParamCategory | 1<<ParamOrderID | 1<<ParamTicket | placeParameters |
+		1<<ParamSeatTypes
 	// placeParameters say where a party sits.
 	placeParameters ParameterSet = 1<<ParamPlaces | 1<<ParamApart
 	// planParameters are the fields of a Plan.
@@ -175,6 +178,8 @@ var parameters = withDetails(parameterTable{
 	ParamOverLimit:    {name: "overLimit", json: asValue, extends: feature.OverLimit, advice: "overLimit must be true or false."},
 	ParamScannedAt:    {name: "scannedAt", extends: feature.LateScans, advice: wrongScannedAt},
 	ParamCheckedIn:    {name: "checkedIn", extends: feature.LateScans, advice: wrongCheckedIn},
+	ParamSeatTypes:    {name: "ticketTypes", json: asValue, extends: feature.WaitingTypes, advice: wrongTicketTypes},
+	ParamTicketType:   {name: "ticketType", json: asText, max: MaxTicketTypeCharacters, advice: wrongTicketType},
 })
 
 // withDetails returns table with a row added for each event detail in field.Table.
@@ -383,6 +388,10 @@ func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 		return &r.ScannedAt, &c.ScannedAt
 	case ParamCheckedIn:
 		return &r.CheckedIn, &c.ScannedAt
+	case ParamSeatTypes:
+		return &r.SeatTypes, &c.TicketTypes
+	case ParamTicketType:
+		return &r.TicketType, &c.Retyping
 	}
 
 	if !p.isDetail() {

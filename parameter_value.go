@@ -61,6 +61,13 @@ func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 		c.FromOrder = from
 	case ParamScannedAt, ParamCheckedIn:
 		c.ScannedAt, ok = parseScanTime(text)
+	case ParamSeatTypes:
+		isNull := text == "" || text == "null"
+		ok = isNull || c.TicketTypes.UnmarshalJSON([]byte(text)) == nil && c.TicketTypes != "" // [] lacks an entry for each seat
+		c.Seats = cmp.Or(c.Seats, uint32(c.TicketTypes.Len()))
+	case ParamTicketType:
+		c.Retyping = new(Retyping)
+		ok = parameters[p].parse(&c.Retyping.TicketType, text)
 	case ParamPlanID:
 		c.Plan.ID, ok = ParsePlanID(text)
 	case ParamName:
@@ -174,6 +181,10 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 		return command.FromOrder == nil || c.acceptsSource(command)
 	case ParamScannedAt, ParamCheckedIn:
 		return command.ScannedAt.IsZero() || validInstant(command.ScannedAt) && !command.All
+	case ParamSeatTypes:
+		return command.TicketTypes.Fit(command.Count())
+	case ParamTicketType:
+		return command.Retyping != nil && parameters[p].allows(command.Retyping.TicketType)
 	case ParamPlanID:
 		id := command.plan().ID
 		return id.Valid() && c.allow(id.City())
@@ -217,14 +228,18 @@ func (row *parameterDescription) allows(text string) bool {
 	return row.valid(text)
 }
 
-// unused returns the parameters for seats, category and seat selection if the command doesn't use them, as most
-// bookings don't. It is only an optimisation: skipping them is faster than validating or encoding their empty values.
+// unused returns the parameters for seats, category, seat selection and ticket types if the command doesn't use them,
+// as most bookings don't. It is only an optimisation: skipping them is faster than validating or encoding their
+// empty values.
 func (c *Command) unused() (set ParameterSet) {
 	if c.Places == "" && !c.Apart {
 		set = placeParameters
 	}
 	if c.Seats == 0 && c.Category == "" {
 		set |= 1<<ParamSeats | 1<<ParamCategory
+	}
+	if c.TicketTypes == "" {
+		set |= 1 << ParamSeatTypes
 	}
 	return set
 }
@@ -316,6 +331,14 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 	case ParamScannedAt, ParamCheckedIn:
 		if !c.ScannedAt.IsZero() {
 			return instant(c.ScannedAt).AppendFormat(dst, time.RFC3339Nano)
+		}
+	case ParamSeatTypes:
+		if c.TicketTypes != "" {
+			return c.TicketTypes.appendJSON(dst)
+		}
+	case ParamTicketType:
+		if c.Retyping != nil {
+			return appendTicketType(dst, c.Retyping.TicketType)
 		}
 	case ParamPlanID:
 		return appendIf(dst, c.plan().ID.Valid(), string(c.plan().ID))

@@ -29,13 +29,14 @@ const (
 	Replaced
 	CheckedOut
 	Reseated
-	Erased // a contact was erased
+	Erased  // a contact was erased
+	Retyped // a ticket's type was set
 	outcomeCount
 )
 
 var outcomeNames = [outcomeCount]string{"", "created", "updated", "removed", "booked", "cancelled",
 	"swapped", "rebooked", "held", "released", "waiting", "left", "checkedIn", "undone", "replaced", "checkedOut",
-	"reseated", "erased"}
+	"reseated", "erased", "retyped"}
 
 // Valid reports whether the outcome exists.
 func (o Outcome) Valid() bool { return o < outcomeCount }

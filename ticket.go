@@ -161,8 +161,15 @@ func (t *Ticket) appendMembers(dst []byte) []byte {
 // has no type.
 type TicketTypes string
 
-const wrongTicketTypes = "ticketTypes must be a list with one ticket type or null for each seat in the item, such as " +
+const wrongTicketTypes = "ticketTypes must be a list with one ticket type or null for each seat, such as " +
 	`["Adult","Child"]. Each type must have 1 to 32 characters, without line breaks or other control characters.`
+
+const wrongTicketType = "ticketType must be one of the event's ticket types, such as Adult, or null to remove the ticket's type."
+
+// Retyping is the payload of setTicketType.
+type Retyping struct {
+	TicketType string `json:"ticketType"` // the new type; "" removes the ticket's type
+}
 
 // NewTicketTypes returns a list of the given ticket types. It doesn't validate them.
 func NewTicketTypes(names ...string) TicketTypes {
@@ -263,14 +270,18 @@ func (t TicketTypes) appendJSON(dst []byte) []byte {
 	dst = append(dst, '[')
 	start := len(dst)
 	for name := range t.All() {
-		dst = appendIf(dst, len(dst) > start, ",")
-		if name == "" {
-			dst = append(dst, "null"...)
-		} else {
-			dst, _ = jsontext.AppendQuote(dst, name) // the only error is invalid UTF-8, which is replaced
-		}
+		dst = appendTicketType(appendIf(dst, len(dst) > start, ","), name)
 	}
 	return append(dst, ']')
+}
+
+// appendTicketType appends name as a JSON string, or null if it is empty.
+func appendTicketType(dst []byte, name string) []byte {
+	if name == "" {
+		return append(dst, "null"...)
+	}
+	dst, _ = jsontext.AppendQuote(dst, name) // the only error is invalid UTF-8, which is replaced
+	return dst
 }
 
 // MarshalJSON returns a list of strings and nulls.
@@ -300,7 +311,7 @@ func (t *TicketTypes) UnmarshalJSON(text []byte) error {
 // adviceOnListed returns the detail of UnknownTicketType at an event that offers these types.
 func (t TicketTypes) adviceOnListed() string {
 	if t == "" {
-		return "The event has no ticket types. Omit ticketTypes, or ask a manager to add ticket types to the event."
+		return "The event has no ticket types. Omit the ticket type, or ask a manager to add ticket types to the event."
 	}
 	return "The event has no such ticket type. Choose from " + string(t.appendJSON(nil)) + "."
 }

@@ -69,7 +69,9 @@ func (b *changeBody) field(name string) any {
 		return (*heldState)(&b.change.OnlyHeld)
 	case "checkedIn": // the result, not the parameter of the same name
 		return &b.change.CheckedIn
-	case "title", "date", "place":
+	case "ticketType": // the result, which every operation on a ticket has
+		return &b.change.TicketType
+	case "title", "date", "place", "ticketTypes":
 		return nil
 	}
 
@@ -296,8 +298,11 @@ func (b *changeBody) complete() {
 	case c.Op == dems.RemoveEvent:
 		takeMember(b.other, "title", &c.Title)
 		takeMember(b.other, "date", &c.Date)
+	case c.Op == dems.SetTicketType && c.Ticket != 0:
+		c.Retyping = &dems.Retyping{TicketType: c.TicketType}
 	}
 	if b.other != nil {
+		takeMember(b.other, "ticketTypes", &c.TicketTypes) // of the seats; takePatch has taken those of an event
 		takeMember(b.other, "place", c.Member("place"))
 	}
 	b.unknown.addMembers("", b.other)

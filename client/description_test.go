@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cluster"
 	"dems/test/draw"
 )
 
@@ -26,6 +27,9 @@ func TestEveryOperationHasAMethod(t *testing.T) {
 func TestEveryOperationIsSentAndLoggedAsDescribed(t *testing.T) {
 	folder := t.TempDir()
 	s, _ := startWithEvent(t, withLog(t, folder))
+	if _, err := s.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
+		t.Fatal(err)
+	}
 	before := len(s.frontEnds[0].Requests())
 
 	for i, op := range dems.Ops() {
@@ -53,6 +57,8 @@ func TestEveryOperationIsSentAndLoggedAsDescribed(t *testing.T) {
 				want = "[Stalls/A/1-2 Stalls/A/3]"
 			case dems.ParamTicketTypes:
 				want = "[Adult =1+1, <b>]"
+			case dems.ParamSeatTypes:
+				want = "[Adult <nil>]"
 			case dems.ParamPlaces:
 				want = "[Stalls/A/1 Stalls/A/2]"
 			case dems.ParamCode, dems.ParamRows, dems.ParamDrawing:

@@ -15,11 +15,12 @@ const (
 
 	wrongExtension = "The command has a field that its operation does not accept. " +
 		"Details are only for addEvent, preconditions for writing events and orders, a target for removing an event, seats and a " +
-		"category for booking, holding and joining a waiting list, and places for booking and holding."
+		"category for booking, holding and joining a waiting list, places for booking and holding, and ticket types for " +
+		"joining a waiting list and for the items of an order."
 
 	wrongItems = "An order must have 1 to 20 items with at most 100 seats in total, and each combination of event and category " +
 		"can appear only once."
-	wrongTypes  = "Only the items of an order can have ticket types. Each seat can have at most one type, of up to 32 characters."
+	wrongTypes  = "An item that has ticket types must have one entry for each seat, of up to 32 characters."
 	wrongPlanID = "A seating plan ID must be a city, a colon and a name, such as TOR:main. " +
 		"The name must be 1 to 64 characters from a-z 0-9 . _ -"
 )

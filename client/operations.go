@@ -113,10 +113,6 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	if command.Extensions()&^command.Op.Parameters() != 0 {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongExtension}
 	}
-	// The same goes for ticket types outside an order's items: the seats would be booked without their types.
-	if command.TicketTypes != "" {
-		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongTypes}
-	}
 	command.Limit = cmp.Or(command.Limit, dems.DefaultPage)
 	r, id := requestOf(&command), cmp.Or(command.Key, NewKey())
 	if command.Op.Mutates() {

@@ -109,8 +109,8 @@ func (c *Client) HoldSeats(
 	return c.Do(ctx, command)
 }
 
-// WaitForSeats is like JoinWaitlist, but lets you specify the number of seats and their category. The customer is
-// served only when all of the seats are available.
+// WaitForSeats is like JoinWaitlist, but lets you specify the number of seats, their category and, from feature
+// level 11, their ticket types. The customer is served only when all of the seats are available.
 func (c *Client) WaitForSeats(ctx context.Context, customer dems.UserID, seats dems.Item) (*Result, error) {
 	return c.Do(ctx, seatsCommand(dems.JoinWaitlist, customer, seats))
 }
@@ -126,7 +126,8 @@ func (c *Client) SwapSeats(
 
 func seatsCommand(op dems.Op, customer dems.UserID, seats dems.Item) dems.Command {
 	party := dems.Party{Seats: seatsOf(seats), Category: seats.Category, Places: seats.Places, Apart: seats.Apart}
-	party.TicketTypes = seats.TicketTypes // copied so that Do rejects them, rather than dropping them silently
+	party.TicketTypes = seats.TicketTypes // Do rejects them if op takes none, rather than dropping them silently
+	party.Seats = cmp.Or(party.Seats, uint32(seats.TicketTypes.Len()))
 	return dems.Command{Op: op, Customer: customer, Event: seats.Event, Party: party}
 }
 

@@ -41,6 +41,12 @@ func (c *Client) ExchangePlaces(ctx context.Context, ticket uint64, place string
 	return c.Do(ctx, dems.Command{Op: dems.ReseatTicket, Ticket: ticket, Place: place, Exchange: true})
 }
 
+// SetTicketType changes a ticket's type, or removes it if ticketType is empty. The ticket keeps its number, code, seat
+// and check-in status. It requires feature level 11.
+func (c *Client) SetTicketType(ctx context.Context, ticket uint64, ticketType string) (*Result, error) {
+	return c.Do(ctx, dems.Command{Op: dems.SetTicketType, Ticket: ticket, Retyping: &dems.Retyping{TicketType: ticketType}})
+}
+
 // CheckOut records that the guest with the given ticket code has left. The ticket still counts as used, but its next
 // CheckIn succeeds, with Again set in the result.
 func (c *Client) CheckOut(ctx context.Context, event dems.EventKey, code string) (*Result, error) {

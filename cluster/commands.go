@@ -94,8 +94,19 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 		commandItemFields(c, command)
 	case **dems.Plan:
 		commandPlanFields(c, command, p)
+	case **dems.Retyping:
+		retypingFields(c, value)
 	default:
 		c.Check(false, "no encoding for the parameter "+p.String())
+	}
+}
+
+// retypingFields encodes or decodes the payload of setTicketType. A decoded payload is never nil.
+func retypingFields(c *Codec, payload **dems.Retyping) {
+	if retyping := pointee(c, payload); retyping != nil {
+		Text(c, &retyping.TicketType, maxTypeBytes)
+	} else {
+		c.Check(false, "setTicketType without its payload")
 	}
 }
 
@@ -132,7 +143,7 @@ const extendedOp = 0x80
 const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
 	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart |
 	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing | 1<<dems.ParamVersion | 1<<dems.ParamOverLimit |
-	1<<dems.ParamScannedAt | 1<<dems.ParamCheckedIn
+	1<<dems.ParamScannedAt | 1<<dems.ParamCheckedIn | 1<<dems.ParamSeatTypes
 
 // The flags in the first byte of an extension. mustExist and onlyHeld are the values of Command.If.Exists and
 // Command.OnlyHeld, and the others say which optional fields follow. Feature level 2 has only mustExist.
@@ -147,11 +158,20 @@ const (
 	hasVersion
 )
 
+// The tags of an extension's tagged list.
+const (
+	seatTypesTag Tag = iota + 1
+)
+
 // CommandBytes returns an upper bound for the encoded size of a command.
 func CommandBytes(command *dems.Command) int {
 	const fixed = 128 // covers all fields other than texts, and the length prefixes of the texts
 
 	size := fixed + len(command.Key) + len(command.Label) + len(command.Places) + len(command.Place) + nameBytes(command)
+	size += len(command.TicketTypes)
+	if command.Retyping != nil {
+		size += len(command.Retyping.TicketType)
+	}
 	if from := command.FromOrder; from != nil {
 		size += len(from.Customer.Name) + len(from.ID)
 	}
@@ -207,6 +227,14 @@ func extensionFields(c *Codec, command *dems.Command) {
 		optionalTimeFields(c, &command.ScannedAt)
 		c.Check(!command.ScannedAt.IsZero(), "an empty time of a scan")
 	}
+
+	list := c.Tagged()
+	if list.Field(seatTypesTag, command.TicketTypes != "") {
+		TicketTypesFields(c, &command.TicketTypes)
+		c.Check(command.TicketTypes != "", "empty ticket types")
+	}
+	list.End()
+
 	c.Uint(&command.If.Revision)
 	c.Flag(&command.If.Absent)
 	patchFields(c, &command.Patch)

@@ -71,6 +71,11 @@ func (m *Machine) book(e *event, booking seat, seats uint32, places []seating.Pl
 	return first
 }
 
+// justBooked returns the tickets that the latest call of book has issued for e. They are valid until the next call.
+func (m *Machine) justBooked(e *event) seatGroup {
+	return seatGroup{event: m.current(e), tickets: m.buffers.issued}
+}
+
 // bookParty is like book, but returns the new seats as results show them.
 func (m *Machine) bookParty(e *event, booking seat, seats uint32, places []seating.Place) dems.Party {
 	first := m.book(e, booking, seats, places)

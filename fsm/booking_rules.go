@@ -42,7 +42,8 @@ func (m *Machine) operateSwapEvent(command *dems.Command, result *dems.Result) d
 }
 
 // bookFor books the event of a command for c, who may be nil, if the rules allow it. A swap passes the bookings that it
-// gives up as old. It checks in this order: existence, paid, in an order, category, duplicate, the seatChecks, checked in.
+// gives up as old. It checks in this order: existence, paid, in an order, category, duplicate, the seatChecks,
+// ambiguity, checked in.
 func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, result *dems.Result) dems.Code {
 	_, e := m.find(command.Event)
 	switch {
@@ -71,8 +72,16 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, r
 		result.Party.Places = r.atFault
 		return code
 	}
+	if code, _ := r.validateTypes(); code != dems.OK { // an offer has the types of its waiting-list entry
+		return code
+	}
 	if m.checkInForbidsCancelling(old, command.By) {
 		return dems.AlreadyCheckedIn
+	}
+
+	wanted := &r.wanted[0]
+	if len(old) > 0 && !slices.ContainsFunc(wanted.held, func(s typedSeat) bool { return s.name != "" }) {
+		wanted.held = swappedSeats(c, old[0].event, e)
 	}
 
 	// Nothing has changed so far, and nothing can be rejected from here on. Seats are given up before the new ones are
@@ -82,12 +91,34 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, r
 		m.removeSeats(&r.freed[i])
 	}
 	m.endWait(e, customer)
-	result.Party = m.bookParty(e, seatOf(customer).in(w.category), w.seats, r.wanted[0].places)
+	result.Party = m.bookParty(e, seatOf(customer).in(w.category), w.seats, wanted.places)
+	if wanted.givesTypes() {
+		m.typeSeats(m.justBooked(e), wanted, 0)
+		result.Party.TicketTypes = new(m.justBooked(e)).types()
+	}
 	m.updateWaitlistsAfter(r)
 
 	result.Booking = e.key
 	result.Customer = command.Customer
 	return dems.OK
+}
+
+// swappedSeats returns the types that the tickets of c for old pass on when they are swapped for tickets for next. A swap
+// is a new sale, so it passes on only those that next lists. Below level 11, only tickets in orders have types, and
+// those cannot be swapped.
+func swappedSeats(c *customer, old, next *event) (seats []typedSeat) {
+	if old.types == nil {
+		return nil
+	}
+
+	for _, number := range c.ticketsOf(old) {
+		s := typedSeat{place: noPlace}
+		if name := old.typeOfTicket(number); next.allowsType(name) {
+			s.name = name
+		}
+		seats = append(seats, s)
+	}
+	return seats
 }
 
 // wantOf returns a want (a part of a seatRequest) for the given number of seats of e, with the category and the places

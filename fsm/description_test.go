@@ -46,8 +46,9 @@ func exampleSeatedState(t *testing.T) *harness {
 
 	plan := &dems.Plan{ID: "TOR:south", Rows: []dems.PlanRow{{Section: `"Süd"`, Row: "A", Places: "1-7"}}}
 	s.machine.lastBooking = draw.Example(t, dems.ReseatTicket).Ticket - 1 // so the next ticket has the sample's number
+	retyping := draw.Example(t, dems.SetTicketType).Retyping
 	s.want(dems.OK, dems.Command{Op: dems.PutPlan, By: user(testManager), Plan: plan})
-	s.want(dems.OK, putEvent(show, 2, dems.Details{Plan: plan.ID}))
+	s.want(dems.OK, putEvent(show, 2, dems.Details{Plan: plan.ID, TicketTypes: dems.NewTicketTypes(retyping.TicketType)}))
 	s.want(dems.OK, book("MTLC0002", "seminar", "TORM100519"))
 	return s.harness
 }

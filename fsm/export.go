@@ -69,9 +69,9 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 	}
 
 	position := uint32(0)
-	for _, w := range e.waits.All() {
+	for number, w := range e.waits.All() {
 		position++
-		line := dems.ExportLine{Kind: dems.ExportWait, Position: position, Party: s.waitView(e, w, position).Party}
+		line := dems.ExportLine{Kind: dems.ExportWait, Position: position, Party: s.waitView(e, number, position).Party}
 		if !put(w.seat(), line) {
 			return false
 		}

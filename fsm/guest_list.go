@@ -85,8 +85,8 @@ func (s *state) guest(e *event, of seat) dems.Seat {
 func (s *state) waiters(e *event, from uint64) iter.Seq2[uint64, dems.Wait] {
 	return func(yield func(uint64, dems.Wait) bool) {
 		position := e.waitPosition(from)
-		for number, w := range e.waits.From(from) {
-			if !yield(number, s.waitView(e, w, position)) {
+		for number := range e.waits.From(from) {
+			if !yield(number, s.waitView(e, number, position)) {
 				return
 			}
 			position++

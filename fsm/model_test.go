@@ -184,7 +184,7 @@ func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
 func codedTickets(result *dems.Result) (tickets []*dems.Ticket) {
 	isRead := result.Outcome == dems.NoOutcome && result.Code == dems.OK
 	for i := range result.Tickets {
-		if isNew := result.Outcome == dems.Replaced && i == 0; isNew || isRead || result.Outcome == dems.Reseated {
+		if isNew := result.Outcome == dems.Replaced && i == 0; isNew || isRead || result.Outcome == dems.Reseated || result.Outcome == dems.Retyped {
 			tickets = append(tickets, &result.Tickets[i])
 		}
 	}

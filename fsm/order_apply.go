@@ -13,8 +13,6 @@ import (
 // nil. Seats are given up before others are taken, so no event is ever over its capacity. The caller updates the waiting
 // lists afterwards, so nobody can get a seat in between.
 func (m *Machine) applyOrder(r *seatRequest, former *order) *order {
-	r.noteHeldTypes()
-
 	// The order is stored before its seats, which refer to it by the number that setOrder gives it.
 	customer := m.ensureCustomer(r.command.Customer, r.customer)
 	next := m.nextOrder(r, former, m.customers.at(customer))
@@ -35,8 +33,11 @@ func (m *Machine) applyOrder(r *seatRequest, former *order) *order {
 	}
 
 	for i := range r.wanted {
-		m.fillItem(r, next, &r.wanted[i])
-		m.typeItem(r, next, &r.wanted[i])
+		w := &r.wanted[i]
+		m.fillItem(r, next, w)
+		if w.givesTypes() {
+			m.typeSeats(m.groupOf(next, item{w.event.number, w.category}), w, len(r.former(w).tickets))
+		}
 	}
 	return next
 }

@@ -133,7 +133,7 @@ func (r *seatRequest) isOfCart(g *seatGroup) bool {
 }
 
 // validateOrder returns why r is rejected and the index of the item at fault, or OK. It checks in this order: paid,
-// category, ticket type, whether a booked order would be held, the seatChecks, number of holds, checked in.
+// category, ticket type, whether a booked order would be held, the seatChecks, number of holds, ambiguity, checked in.
 func (m *Machine) validateOrder(r *seatRequest, former *order) (dems.Code, int) {
 	wantsHold := r.command.Seconds != 0
 
@@ -165,7 +165,10 @@ func (m *Machine) validateOrder(r *seatRequest, former *order) (dems.Code, int) 
 		return dems.TooManyHolds, noItem
 	}
 
-	// This comes last, because which tickets are given up depends on the places that validateSeats has found.
+	// These come last, because which tickets are given up depends on the places that validateSeats has found.
+	if code, at := r.validateTypes(); code != dems.OK {
+		return code, at
+	}
 	for i := range r.freed {
 		g := &r.freed[i]
 		if m.checkInForbidsCancelling([]seatGroup{r.givenUp(g)}, r.command.By) {
@@ -201,7 +204,7 @@ func (r *seatRequest) repeatsTickets(w *want) bool {
 	for i := range r.freed {
 		g := &r.freed[i]
 		hasSameSeats := w.matches(g) && len(g.tickets) == int(w.seats) // a hold has no tickets
-		if hasSameSeats && !w.movesTickets(g) && !w.retypesTickets(g) {
+		if hasSameSeats && !w.movesTickets(g) && !r.retypesTickets(w, g) {
 			return true
 		}
 	}
@@ -234,7 +237,10 @@ func (r *seatRequest) givenUp(g *seatGroup) seatGroup {
 
 	w := &r.wanted[at]
 	lost := seatGroup{event: g.event, seat: g.seat}
-	if w.kept < g.size() {
+	switch {
+	case w.stay != nil:
+		lost.tickets = slices.DeleteFunc(slices.Clone(g.tickets), func(number uint64) bool { return slices.Contains(w.stay, number) })
+	case w.kept < g.size():
 		lost.tickets = r.ticketsToKeepFirst(w, g)[w.kept:]
 		slices.Sort(lost.tickets)
 	}
@@ -243,6 +249,7 @@ func (r *seatRequest) givenUp(g *seatGroup) seatGroup {
 
 // ticketsToKeepFirst ranks the tickets of g for an item that shrinks to w. A command cannot name ticket numbers, so the
 // places and types that it repeats show which tickets the customer means to keep. Of equal ones, the oldest comes first.
+// From level 11 on, want.pairWith decides instead if w has types.
 func (r *seatRequest) ticketsToKeepFirst(w *want, g *seatGroup) []uint64 {
 	repeated, displaced := w.namedByPlaceAndType(g)
 	namedByType := w.namedByType(g)

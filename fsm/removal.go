@@ -349,8 +349,8 @@ func (s *state) released(held []seatGroup, removed *event) (effects []dems.SeatE
 	for i := range held {
 		effects = append(effects, s.release(&held[i], dems.ReasonEventRemoved))
 	}
-	for _, w := range removed.waits.All() {
-		effects = append(effects, s.waitEffect(removed, w, dems.Left, dems.ReasonEventRemoved))
+	for number := range removed.waits.All() {
+		effects = append(effects, s.waitEffect(removed, number, dems.Left, dems.ReasonEventRemoved))
 	}
 	return effects
 }

@@ -27,6 +27,7 @@ type seatRequest struct {
 
 	hasPartySeating bool   // as state.hasPartySeating
 	hasTypes        bool   // the level has ticket types
+	keepsTypes      bool   // the level has feature.KeptTypes
 	pictures        uint64 // as Machine.pictures
 }
 
@@ -50,9 +51,12 @@ type want struct {
 	places  []seating.Place // of all its seats
 	atFault dems.PlaceList  // the picked places because of which it is rejected
 
-	// applyOrder fills these in.
+	// validateTypes fills these in.
+	held []typedSeat // the held seats whose types it inherits, if the event has seats with types
+	stay []uint64    // from level 11 on, if it has types: the tickets that it keeps, oldest first
+
+	// applyOrder fills this in.
 	formerPlaces dems.PlaceList // of the tickets that an order keeps, if it has moved one
-	held         []typedSeat    // the held seats that an order takes over, if the event has seats with types
 }
 
 // eventCount counts what a request does to the seats of one event.
@@ -68,6 +72,7 @@ func (m *Machine) newRequest(command *dems.Command, c *customer) *seatRequest {
 	*r = seatRequest{command: command, customer: c, freed: r.freed[:0], wanted: r.wanted[:0], counts: r.counts[:0]}
 	r.hasPartySeating = m.hasPartySeating()
 	r.hasTypes = feature.Has(m.Level(), feature.TicketTypes)
+	r.keepsTypes = feature.Has(m.Level(), feature.KeptTypes)
 	r.pictures = m.pictures
 	return r
 }

@@ -174,6 +174,14 @@ func (w *want) movesTickets(g *seatGroup) bool {
 // are left for new tickets, and the previous places of all tickets if one has moved.
 func (m *Machine) reseat(g seatGroup, w *want) (left, former []seating.Place) {
 	own := g.places()
+	if w.stay != nil && w.picked != "" { // pairWith has sorted w.places, so that they begin with those of the tickets
+		if !slices.Equal(own, w.places[:len(own)]) {
+			m.moveTickets(g, w.places[:len(own)])
+			former = own
+		}
+		return w.places[len(own):], former
+	}
+
 	left = slices.DeleteFunc(slices.Clone(w.places), func(p seating.Place) bool { return slices.Contains(own, p) })
 
 	moved := seatGroup{event: g.event}

@@ -7,7 +7,8 @@ import (
 	"dems/internal/seating"
 )
 
-// This file decides which seat of an order gets which ticket type in a putOrder.
+// This file decides which seat of an order gets which ticket type in a putOrder. From level 11 on,
+// request_kept_types.go replaces namedByPlaceAndType, namedByType and matchTypes, which remain for the earlier levels.
 
 // typedSeat is a seat with the name of its ticket type, which may be "". An unnumbered seat has noPlace.
 type typedSeat struct {
@@ -69,12 +70,10 @@ func (r *seatRequest) indexOfUnlistedType() int {
 			continue
 		}
 
-		listed := slices.Collect(w.event.listedTypes().All())
 		own := r.ownSeats(w)
 		for name := range w.types.All() {
 			_, isKept := takeSeat(&own, ofType(name))
-			isAllowed := isKept || name == "" || slices.Contains(listed, name) // "" is a seat without a type
-			if !isAllowed {
+			if !isKept && !w.event.allowsType(name) {
 				return at
 			}
 		}
@@ -83,12 +82,15 @@ func (r *seatRequest) indexOfUnlistedType() int {
 }
 
 // retypesTickets reports whether w gives the tickets of g other types. w must have as many seats as g, and move none.
-func (w *want) retypesTickets(g *seatGroup) bool {
+func (r *seatRequest) retypesTickets(w *want, g *seatGroup) bool {
 	if w.types == "" { // the tickets keep theirs
 		return false
 	}
 
 	names := slices.Collect(w.types.All())
+	if w.picked == "" && r.keepsTypes { // the same types in another order change nothing
+		return !slices.Equal(slices.Sorted(w.types.All()), slices.Sorted(slices.Values(g.typeNames())))
+	}
 	if w.picked == "" { // the types are in the order of the tickets
 		return !slices.Equal(names, g.typeNames())
 	}
@@ -184,7 +186,7 @@ func (w *want) namedByType(g *seatGroup) (named []uint64) {
 
 	// Of several tickets with one type, the used ones come first, because they stay in any case.
 	nameIf(func(number uint64, _ int) bool { return g.event.isCheckedIn(number) })
-	// typeItem hands the types out in the order of the tickets. So a ticket at the position of its type keeps that type.
+	// typeSeats hands the types out in the order of the tickets. So a ticket at the position of its type keeps that type.
 	names := slices.Collect(w.types.All())
 	nameIf(func(number uint64, position int) bool { return names[position] == g.event.typeOfTicket(number) })
 	// The oldest tickets take the types that remain.
@@ -215,6 +217,18 @@ func (w *want) matchTypes(moved *seatGroup, free []seating.Place) []seating.Plac
 	return places
 }
 
+// validateTypes decides which types the wants inherit, and from level 11 on which tickets they keep. It needs the places
+// that validateSeats has found. A rejection comes with the index of its want.
+func (r *seatRequest) validateTypes() (dems.Code, int) {
+	r.noteHeldTypes()
+	for at := range r.wanted {
+		if r.keepsTypes && !r.settleTypes(&r.wanted[at]) {
+			return dems.AmbiguousTickets, at
+		}
+	}
+	return dems.OK, noItem
+}
+
 // noteHeldTypes fills in want.held. Ending a hold forgets its types, so this has to run before.
 func (r *seatRequest) noteHeldTypes() {
 	for i := range r.wanted {
@@ -239,23 +253,19 @@ func (r *seatRequest) noteHeldTypes() {
 	}
 }
 
-// typeItem gives ticket types to the seats that o has for w.
-func (m *Machine) typeItem(r *seatRequest, o *order, w *want) {
-	var given []typedSeat // the types to hand out
-	var first int         // the index of the first seat that gets one
-	switch {
-	case w.types != "":
-		// The command names the type of every seat.
+// givesTypes reports whether typeSeats has anything to do for w.
+func (w *want) givesTypes() bool { return w.types != "" || len(w.held) > 0 }
+
+// typeSeats gives ticket types to g, the seats that the customer now has for w. kept is how many tickets w had before.
+func (m *Machine) typeSeats(g seatGroup, w *want, kept int) {
+	// If the command names no types, the tickets keep theirs, and the seats after them inherit those of the holds.
+	given := w.held // the types to hand out
+	first := kept   // the index of the first seat that gets one
+	if w.types != "" {
 		given = w.askedSeats()
-	case len(w.held) > 0:
-		// It names none. The order's tickets keep theirs, and the seats after them inherit those of the holds.
-		given = w.held
-		first = len(r.former(w).tickets)
-	default:
-		return
+		first = 0
 	}
 
-	g := m.groupOf(o, item{w.event.number, w.category})
 	names := g.typeNames()
 	places := g.places()
 

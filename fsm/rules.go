@@ -69,6 +69,8 @@ func (m *Machine) operate(command *dems.Command, result *dems.Result) {
 		result.Code = m.operateReplaceTicket(command, result)
 	case dems.ReseatTicket:
 		result.Code = m.operateReseatTicket(command, result)
+	case dems.SetTicketType:
+		result.Code = m.operateSetTicketType(command, result)
 	case dems.PutPlan:
 		result.Code = m.operatePutPlan(command, result)
 	case dems.RemovePlan:

@@ -107,9 +107,8 @@ func (m *Machine) showSchedule(c *customer, events []*event, result *dems.Result
 		}
 
 		if number, waits := c.wait(e); waits {
-			w, _ := e.waits.Get(number)
 			version = max(version, e.version) // the position in the list changes when others leave it
-			result.Waits = append(result.Waits, m.waitView(e, w, e.waitPosition(number)))
+			result.Waits = append(result.Waits, m.waitView(e, number, e.waitPosition(number)))
 		}
 	}
 

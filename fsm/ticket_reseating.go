@@ -39,7 +39,7 @@ func (m *Machine) operateReseatTicket(command *dems.Command, result *dems.Result
 		// The ticket gets the picked place. In an exchange, the other ticket gets the place that it leaves.
 		m.moveTickets(moved, slices.Concat(places, former)[:len(moved.tickets)])
 	}
-	result.Outcome, result.Tickets = dems.Reseated, m.reviseReseated(r.freed)
+	result.Outcome, result.Tickets = dems.Reseated, m.reviseTickets(r.freed)
 	m.updateWaitlist(g.event)
 	return dems.OK
 }
@@ -62,8 +62,8 @@ func (g *seatGroup) ticketToExchange(command *dems.Command) (seatGroup, bool) {
 	return seatGroup{}, false
 }
 
-// reviseReseated gives new versions to the customers and the orders of one or two tickets, and returns the tickets.
-func (m *Machine) reviseReseated(groups []seatGroup) (tickets []dems.Ticket) {
+// reviseTickets gives new versions to the customers and the orders of one or two tickets, and returns the tickets.
+func (m *Machine) reviseTickets(groups []seatGroup) (tickets []dems.Ticket) {
 	for i, g := range groups {
 		m.touchCustomer(m.customerOf(g.seat))
 		isRevised := i > 0 && g.seat == groups[0].seat // both tickets are in the same order

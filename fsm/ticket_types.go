@@ -11,11 +11,11 @@ import (
 )
 
 // A seat stores the name of its ticket type, and no reference to the event's list of types. It thus keeps its type if
-// that list changes, or if the seat is rebooked to an event that does not offer the type. Only putOrder assigns types,
-// so a seat that has one is in an order.
+// that list changes, or if the seat is rebooked to an event that does not offer the type. Below level 11, only putOrder
+// assigns types, so a seat that has one is in an order.
 
-// seatTypes maps the tickets and holds of one event to their ticket types, with one type for each seat. Tickets and
-// holds without any type are left out.
+// seatTypes maps the tickets, holds and waits of one event to their ticket types, with one type for each seat. Those
+// without any type are left out.
 type seatTypes = packed.Map[dems.TicketTypes]
 
 // ticketKey and holdKey return keys of seatTypes. A ticket and a hold can have the same number, so the lowest
@@ -23,6 +23,9 @@ type seatTypes = packed.Map[dems.TicketTypes]
 func ticketKey(number uint64) uint64 { return number << 1 }
 
 func holdKey(number uint64) uint64 { return number<<1 | 1 }
+
+// waitKey can be the same as holdKey, because holds and waits take their numbers from one counter.
+func waitKey(number uint64) uint64 { return holdKey(number) }
 
 // listedTypes returns the ticket types that an event offers.
 func (a *attributes) listedTypes() dems.TicketTypes {
@@ -42,6 +45,15 @@ func (e *event) typeOfTicket(number uint64) string {
 		return name
 	}
 	return ""
+}
+
+// typesOfWait returns the types that a wait asks for, or "".
+func (e *event) typesOfWait(number uint64) dems.TicketTypes {
+	if e.types == nil {
+		return ""
+	}
+	types, _ := e.types.Get(waitKey(number))
+	return types
 }
 
 // types returns the ticket types of g in the order of its seats, or "" if no seat has one.
@@ -79,20 +91,22 @@ func (m *Machine) setTypes(g seatGroup, types dems.TicketTypes) {
 	g.event = m.openEvent(state, g.event)
 	g.forgetTypes(state)
 
-	record := func(key uint64, some dems.TicketTypes) {
-		if some.OrNone() != "" {
-			g.event.addTypes(key, some)
-			state.sum.add(typesHash(g.event, key, some))
-		}
-	}
 	if g.isHeld() {
-		record(holdKey(g.hold.number), types)
+		g.event.recordTypes(state, holdKey(g.hold.number), types)
 	} else {
 		for i, name := range slices.Collect(types.All()) {
-			record(ticketKey(g.tickets[i]), dems.NewTicketTypes(name))
+			g.event.recordTypes(state, ticketKey(g.tickets[i]), dems.NewTicketTypes(name))
 		}
 	}
 	m.closeEvent(state, g.event)
+}
+
+// recordTypes stores types under key in the open event e and in the digest, unless no seat has a type.
+func (e *event) recordTypes(state *cityState, key uint64, types dems.TicketTypes) {
+	if types.OrNone() != "" {
+		e.addTypes(key, types)
+		state.sum.add(typesHash(e, key, types))
+	}
 }
 
 // addTypes stores types under key in e, which must be open. If the same text occurs in the event's list of ticket
@@ -113,23 +127,23 @@ func (e *event) addTypes(key uint64, types dems.TicketTypes) {
 
 // forgetTypes removes the types of a group from its open event.
 func (g *seatGroup) forgetTypes(state *cityState) {
-	e := g.event
+	if g.isHeld() {
+		g.event.forgetTypes(state, holdKey(g.hold.number))
+	}
+	for _, number := range g.tickets {
+		g.event.forgetTypes(state, ticketKey(number))
+	}
+}
+
+// forgetTypes is the inverse of recordTypes.
+func (e *event) forgetTypes(state *cityState, key uint64) {
 	if e.types == nil {
 		return
 	}
 
-	forget := func(key uint64) {
-		if types, found := e.types.Delete(key); found {
-			state.sum.remove(typesHash(e, key, types))
-		}
+	if types, found := e.types.Delete(key); found {
+		state.sum.remove(typesHash(e, key, types))
 	}
-	if g.isHeld() {
-		forget(holdKey(g.hold.number))
-	}
-	for _, number := range g.tickets {
-		forget(ticketKey(number))
-	}
-
 	if e.types.Len() == 0 {
 		e.types = nil
 	}
@@ -155,7 +169,7 @@ func (e *event) typesSum(p *pace) (total sum) {
 	return total
 }
 
-// checkTypes checks that the seatTypes of e are those of seats in orders.
+// checkTypes checks that the seatTypes of e are those of its seats and waits, and below level 11 of seats in orders.
 func (m *Machine) checkTypes(e *event) error {
 	hasTypes := e.types != nil || e.listedTypes() != ""
 	if hasTypes && !feature.Has(m.Level(), feature.TicketTypes) {
@@ -171,8 +185,14 @@ func (m *Machine) checkTypes(e *event) error {
 			g = h.group(e)
 		}
 
-		if !g.inOrder || types.OrNone() == "" || !types.Fit(g.size()) {
-			return broken("%s has ticket types that fit no seats of an order", e.key)
+		seats := g.size()
+		if w, isWait := e.waits.Get(number); isWait && key == waitKey(number) {
+			seats = uint32(w.seats)
+		}
+
+		mayHaveTypes := g.inOrder || feature.Has(m.Level(), feature.WaitingTypes)
+		if !mayHaveTypes || types.OrNone() == "" || !types.Fit(seats) {
+			return broken("%s has ticket types that fit no seats", e.key)
 		}
 	}
 	return nil

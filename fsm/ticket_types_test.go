@@ -167,8 +167,8 @@ func (c *comparison) typedOrder(event dems.EventKey) dems.Command {
 }
 
 // auditTypes applies one command alone, and counts what it has done to seats with types. The model and the ledgers have
-// checked it by then.
-func (c *comparison) auditTypes(command dems.Command) {
+// checked it by then. It returns the changes.
+func (c *comparison) auditTypes(command dems.Command) (changes []dems.Change) {
 	c.t.Helper()
 	before := c.model.state
 	for _, fact := range factsOf(c.t, c.propose([]dems.Command{command}).Facts) {
@@ -186,6 +186,7 @@ func (c *comparison) auditTypes(command dems.Command) {
 			continue
 		}
 
+		changes = append(changes, change)
 		isTransfer := change.Replaced != nil && change.Replaced.Customer != change.Customer
 		note("a type stays through "+change.Name(), change.TicketType != "")
 		note("a type stays through a transfer", change.TicketType != "" && isTransfer)
@@ -202,6 +203,7 @@ func (c *comparison) auditTypes(command dems.Command) {
 			c.noteTypedItem(note, &change, i, orderIn(before, command.Customer, command.OrderID))
 		}
 	}
+	return changes
 }
 
 // onlyRetypes reports whether items ask for the seats that a booked order has, and for other types.

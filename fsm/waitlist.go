@@ -34,16 +34,26 @@ func (s *state) waitHash(e *event, number uint64, w wait, c *customer) hash {
 	return h
 }
 
-func (s *state) waitView(e *event, w wait, position uint32) dems.Wait {
-	party := s.party(e, w.seat(), uint32(w.seats))
+// waitView returns the wait of e with number as results show it.
+func (s *state) waitView(e *event, number uint64, position uint32) dems.Wait {
+	w, party := s.waitingParty(e, number)
 	party.Apart = w.apart
 	return dems.Wait{Customer: s.userOf(w.seat()), Event: e.key, Position: position, Party: party}
 }
 
-// waitEffect returns the effect that reports what has happened to w. It changes nothing.
-func (s *state) waitEffect(e *event, w wait, outcome dems.Outcome, reason dems.Reason) dems.SeatEffect {
-	party := s.party(e, w.seat(), uint32(w.seats))
+// waitEffect returns the effect that reports the end of the wait of e with number, which must still exist. It changes
+// nothing.
+func (s *state) waitEffect(e *event, number uint64, outcome dems.Outcome, reason dems.Reason) dems.SeatEffect {
+	w, party := s.waitingParty(e, number)
 	return dems.SeatEffect{Customer: s.userOf(w.seat()), Event: e.key, Outcome: outcome, Reason: reason, Party: party}
+}
+
+// waitingParty returns the wait of e with number, and the seats that it asks for.
+func (s *state) waitingParty(e *event, number uint64) (wait, dems.Party) {
+	w, _ := e.waits.Get(number)
+	party := s.party(e, w.seat(), uint32(w.seats))
+	party.TicketTypes = e.typesOfWait(number)
+	return w, party
 }
 
 // wait returns the number of the customer's wait for an event. Both c and e may be nil.
@@ -67,22 +77,30 @@ func (m *Machine) operateJoinWaitlist(command *dems.Command, result *dems.Result
 
 	user, c := command.Customer, m.customer(command.Customer)
 	wanted := wantedSeats{category: e.categoryNamed(command.Category), seats: uint8(command.Count()), apart: command.Apart}
-	if code := m.joinable(e, wanted, user, c); code != dems.OK {
+	if code := m.joinable(e, wanted, command, c); code != dems.OK {
+		if code == dems.UnknownTicketType {
+			result.Party.TicketTypes = e.listedTypes()
+		}
 		return code
 	}
 
-	w, position := wait{packed.NewUint32(m.ensureCustomer(user, c)), wanted}, e.waiting()+1
-	m.wait(e, w)
-	result.Outcome, result.Waits = dems.Waiting, []dems.Wait{m.waitView(e, w, position)}
+	position := e.waiting() + 1
+	number := m.wait(e, wait{packed.NewUint32(m.ensureCustomer(user, c)), wanted}, command.TicketTypes)
+	result.Outcome, result.Waits = dems.Waiting, []dems.Wait{m.waitView(m.current(e), number, position)}
 	return dems.OK
 }
 
-// joinable returns OK if user may join the waiting list of e. It checks in this order: category, already booked, held
-// or waiting, sales window, seats per customer, free seats, monthly limit, length of the list. The sales window applies
-// even to managers, because the list closes when sales do.
-func (m *Machine) joinable(e *event, wanted wantedSeats, user dems.UserID, c *customer) dems.Code {
+// joinable returns OK if c, the customer of command, may join the waiting list of e. It checks in this order: category,
+// ticket types, already booked, held or waiting, sales window, seats per customer, free seats, monthly limit, length of
+// the list. The sales window applies even to managers, because the list closes when sales do.
+func (m *Machine) joinable(e *event, wanted wantedSeats, command *dems.Command, c *customer) dems.Code {
 	if !e.sells(wanted.category) {
 		return dems.UnknownCategory
+	}
+	for name := range command.TicketTypes.All() {
+		if !e.allowsType(name) {
+			return dems.UnknownTicketType
+		}
 	}
 	if code := c.duplicateRefusal(e); code != dems.OK {
 		return code
@@ -100,7 +118,7 @@ func (m *Machine) joinable(e *event, wanted wantedSeats, user dems.UserID, c *cu
 		return dems.TooManySeats
 	case e.fits(wanted):
 		return dems.SeatsAvailable
-	case !m.withinLimit(user, c, e, 1):
+	case !m.withinLimit(command.Customer, c, e, 1):
 		return dems.MonthlyLimit
 	case e.waits.Len() >= m.limits.waiting:
 		return dems.WaitlistFull
@@ -115,7 +133,8 @@ func (m *Machine) operateLeaveWaitlist(command *dems.Command, result *dems.Resul
 		return dems.NotWaiting
 	}
 
-	result.Outcome, result.Waits = dems.Left, []dems.Wait{m.waitView(e, m.unwait(e, number), 0)}
+	result.Outcome, result.Waits = dems.Left, []dems.Wait{m.waitView(e, number, 0)}
+	m.unwait(e, number)
 	return dems.OK
 }
 
@@ -128,7 +147,8 @@ func (m *Machine) endWait(e *event, customer uint32) {
 
 // cancelWait ends a wait without a seat, and notes that for the next fact.
 func (m *Machine) cancelWait(e *event, number uint64, reason dems.Reason) {
-	m.pending.effects = append(m.pending.effects, m.waitEffect(e, m.unwait(e, number), dems.Left, reason))
+	m.pending.effects = append(m.pending.effects, m.waitEffect(m.current(e), number, dems.Left, reason))
+	m.unwait(e, number)
 }
 
 // cancelUnfitWaits cancels the waits of e that could never be served after an update. changed is e as it will be then.
@@ -189,18 +209,23 @@ func (m *Machine) serveWaitlist(e *event) {
 			return
 		}
 
-		w := m.unwait(e, number)
-		m.reportWork(e.workOfSeating(uint32(w.seats)))
-		m.pending.effects = append(m.pending.effects, m.seatParty(e, w))
+		m.pending.effects = append(m.pending.effects, m.seatParty(e, number))
 		e = m.current(e)
 	}
 }
 
-// seatParty books or offers the seats that a party has waited for, unless the monthly limit bars it.
-func (m *Machine) seatParty(e *event, w wait) dems.SeatEffect {
+// seatParty ends the wait with number, and books or offers its seats, unless the monthly limit bars that. The seats get
+// the ticket types of the wait, even those that the event has stopped listing since.
+func (m *Machine) seatParty(e *event, number uint64) dems.SeatEffect {
+	effect := m.waitEffect(e, number, dems.Booked, dems.ReasonWaitlist)
+	types := effect.TicketTypes
+	w := m.unwait(e, number)
+	m.reportWork(e.workOfSeating(uint32(w.seats)))
+
 	c, seats := m.customers.at(w.customer.Value()), uint32(w.seats)
 	if !m.withinLimit(c.id, c, e, 1) {
-		return m.waitEffect(e, w, dems.Left, dems.ReasonMonthlyLimit)
+		effect.Outcome, effect.Reason = dems.Left, dems.ReasonMonthlyLimit
+		return effect
 	}
 
 	var places []seating.Place
@@ -208,15 +233,17 @@ func (m *Machine) seatParty(e *event, w wait) dems.SeatEffect {
 		places = e.seating.hall.Chooser(m.hasPartySeating()).Best(e.quota(w.category).name, int(seats), w.apart)
 	}
 
-	effect := m.waitEffect(e, w, dems.Booked, dems.ReasonWaitlist)
 	if e.offerSeconds() == 0 {
 		effect.Party = m.bookParty(e, w.seat(), seats, places)
+		effect.TicketTypes = types
+		m.setTypes(m.justBooked(e), types)
 		return effect
 	}
 
 	offer := m.newHold(w.seat(), seats, m.inSeconds(e.offerSeconds()))
 	offer.offer = true
 	m.hold(e, offer, places)
+	m.setTypes(offer.group(e), types)
 	effect.Outcome, effect.Expires = dems.Held, instant(offer.expires)
 	effect.Places, effect.Split = m.shownPlaces(e, places)
 	return effect
@@ -235,15 +262,16 @@ func (m *Machine) closeWaitlist(e *event) {
 	}
 }
 
-// wait appends w to the waiting list of e. The caller has checked the rules.
-func (m *Machine) wait(e *event, w wait) {
+// wait appends w, whose seats are to get types, to the waiting list of e. The caller has checked the rules.
+func (m *Machine) wait(e *event, w wait, types dems.TicketTypes) (number uint64) {
 	m.lastHoldOrWait++
-	number := m.lastHoldOrWait
+	number = m.lastHoldOrWait
 
 	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
 	e.waits.Set(number, w)
 	e.queues.add(number, w.wantedSeats)
+	e.recordTypes(state, waitKey(number), types)
 	m.closeEvent(state, e)
 
 	c, home := m.openCustomer(w.customer.Value())
@@ -252,6 +280,7 @@ func (m *Machine) wait(e *event, w wait) {
 
 	state.sum.add(m.waitHash(e, number, w, c))
 	home.add(seatHash(waitIndexSeed, e, number, c))
+	return number
 }
 
 // unwait removes a wait, and returns it.
@@ -263,6 +292,7 @@ func (m *Machine) unwait(e *event, number uint64) wait {
 		m.fail("%s has no wait %d", e.key, number)
 	}
 	e.queues.remove(number, w.wantedSeats)
+	e.forgetTypes(state, waitKey(number))
 	m.closeEvent(state, e)
 
 	m.forgetWait(state, e, number, w)

@@ -172,6 +172,7 @@ func fullStadium() scene {
 			{before: unused, command: atDoor(dems.CheckIn, 1)},
 			{before: unused, command: shorthand.ticket(dems.ReplaceTicket, testManager, 1)},
 			{command: exchange, minListed: 2},
+			{command: shorthand.retype(testManager, guests, "")},
 			{command: shorthand.ticket(dems.GetTicket, testManager, guests)},
 			{command: managerCommand(dems.GetEvent, "full")},
 			{command: managerCommand(dems.ListBookings, "full"), minListed: dems.MaxPage},

@@ -101,6 +101,9 @@ func (r *randomCommands) next(export []dems.ExportLine) dems.Command {
 		if op == dems.HoldSeat {
 			c.Seconds = 60
 		}
+		if op == dems.JoinWaitlist {
+			c.TicketTypes = item.TicketTypes
+		}
 	case dems.SwapEvent:
 		item := r.item(export)
 		c.Customer, c.OldEvent, c.Event, c.Category = booking.Customer, booking.Event.Key, item.Event, item.Category
@@ -121,6 +124,8 @@ func (r *randomCommands) next(export []dems.ExportLine) dems.Command {
 		c.Ticket, c.Customer, c.OrderID = ticket, pick(r, dems.UserID{}, r.customer()), pick(r, "", r.orderID())
 	case dems.ReseatTicket:
 		c.Ticket, c.Place, c.Exchange = ticket, r.place(), !r.oneIn(3)
+	case dems.SetTicketType:
+		c.Ticket, c.Retyping = ticket, &dems.Retyping{TicketType: pick(r, "Adult", "Child's", "")}
 	case dems.CheckIn, dems.UndoCheckIn, dems.CheckOut:
 		c.Event, c.Ticket = booking.Event.Key, ticket
 		if op == dems.CheckOut && r.oneIn(4) {

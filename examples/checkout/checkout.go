@@ -102,7 +102,7 @@ func paymentSucceeded(ctx context.Context, api *client.Client, o order) error {
 		return nil
 	case dems.EventFull, dems.EventNotFound, dems.SalesClosed, dems.MonthlyLimit, dems.TooManySeats,
 		dems.UnknownCategory, dems.UnknownTicketType, dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether,
-		dems.PreconditionFailed:
+		dems.PreconditionFailed, dems.AmbiguousTickets:
 		return fmt.Errorf("%w: %w", errRefund, err)
 	}
 	return fmt.Errorf("run this order again: %w", err)

@@ -372,10 +372,12 @@ func agreed(command dems.Command) frontend.Reply {
 		result.Outcome, result.Plans = dems.Created, []dems.Plan{{ID: command.Plan.ID, Places: 3}}
 	case dems.RemovePlan:
 		result.Outcome, result.Plans = dems.Removed, []dems.Plan{{ID: command.Plan.ID, Places: 3}}
-	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn, dems.GetTicket, dems.ReplaceTicket, dems.CheckOut, dems.ReseatTicket:
+	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn, dems.GetTicket, dems.ReplaceTicket, dems.CheckOut, dems.ReseatTicket,
+		dems.SetTicketType:
 		result.Outcome = map[dems.Op]dems.Outcome{
 			dems.CancelTicket: dems.Cancelled, dems.CheckIn: dems.CheckedIn, dems.UndoCheckIn: dems.Undone,
 			dems.ReplaceTicket: dems.Replaced, dems.CheckOut: dems.CheckedOut, dems.ReseatTicket: dems.Reseated,
+			dems.SetTicketType: dems.Retyped,
 		}[command.Op]
 		result.Tickets = []dems.Ticket{{Number: 812, Event: seminar, Customer: montrealer}}
 	case dems.AddType:
@@ -501,6 +503,7 @@ var validCalls = withExamples(map[string]call{
 	"metrics":            {method: "GET", target: "/metrics"},
 
 	"reseatTicket":  {method: "PUT", target: "/v1/tickets/812/place", user: "MTLC0001", body: `{"place":"Stalls/B/4"}`},
+	"setTicketType": {method: "PUT", target: "/v1/tickets/812/type", user: "MTLC0001", body: `{"ticketType":"Adult"}`},
 	"replaceTicket": {method: "POST", target: "/v1/tickets/812/replacements", user: "MTLC0001", body: `{"orderID":"a"}`},
 	"getPlan":       {method: "GET", target: "/v1/plans/TOR:main"},
 	"listPlans":     {method: "GET", target: "/v1/plans?city=TOR"},

@@ -59,7 +59,7 @@ func fieldType(p dems.Parameter) reflect.Type {
 		return reflect.TypeFor[detail[number]]()
 	case isDetail && p.IsValue(), p == dems.ParamDrawing:
 		return reflect.TypeFor[detail[value]]()
-	case isDetail:
+	case isDetail, p == dems.ParamTicketType:
 		return reflect.TypeFor[detail[string]]()
 	case p.IsNumber():
 		return reflect.TypeFor[number]()

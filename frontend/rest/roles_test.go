@@ -47,6 +47,7 @@ func TestRolesOfOperations(t *testing.T) {
 		dems.ListEventAvailability: managers, dems.AddType: managers, dems.GetEvent: {manager, otherManager, shop},
 		dems.CheckIn: atTheDoor, dems.UndoCheckIn: atTheDoor, dems.CheckOut: atTheDoor,
 		dems.GetTicket: forTicket, dems.CancelTicket: forTicket, dems.ReplaceTicket: forTicket, dems.ReseatTicket: forTicket,
+		dems.SetTicketType: forTicket,
 	}
 
 	s := newSite(t).withTokens()

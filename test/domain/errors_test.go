@@ -31,7 +31,7 @@ func TestCodes(t *testing.T) {
 	for _, documented := range strings.Fields(`malformed_request invalid_user_id invalid_event_id invalid_event_type
 		invalid_capacity invalid_idempotency_key unauthenticated forbidden_role forbidden_origin forbidden_city forbidden_customer
 		upgrade_blocked upgrade_required unsafe_change history_gone precondition_failed sales_closed
-		already_held too_many_holds not_held already_waiting seats_available waitlist_full not_waiting
+		ambiguous_tickets already_held too_many_holds not_held already_waiting seats_available waitlist_full not_waiting
 		event_not_found not_booked not_found method_not_allowed payload_too_large unsupported_media_type already_booked
 		event_full monthly_limit capacity_below_booked has_bookings ambiguous_event_type same_event idempotency_key_reused
 		rate_limited unavailable no_majority indeterminate internal too_many_types too_many_seats unknown_category

@@ -256,7 +256,7 @@ func TestEveryFieldReachesTheChangeFeed(t *testing.T) {
 	booked := withParty(t)
 	inFeed("Change.parameters and Change.members", draw.FullParty, func(party *dems.Party) cluster.Fact {
 		return cluster.Fact{Command: bookEvent, Result: booked(party)}
-	}, absent{"Party.TicketTypes": "only the seats of orders have types, and a change lists its orders"}).check(t)
+	}, absent{}).check(t)
 
 	inFeed("Party.appendMembers", draw.FullParty, func(party *dems.Party) cluster.Fact {
 		effect := dems.SeatEffect{

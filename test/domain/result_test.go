@@ -85,7 +85,8 @@ func TestCommandsAndResultsAsJSON(t *testing.T) {
 func TestOutcomes(t *testing.T) {
 	for number, want := range []string{
 		"", "created", "updated", "removed", "booked", "cancelled", "swapped", "rebooked",
-		"held", "released", "waiting", "left", "checkedIn", "undone", "replaced", "checkedOut", "reseated", "erased", "unknown",
+		"held", "released", "waiting", "left", "checkedIn", "undone", "replaced", "checkedOut", "reseated", "erased",
+		"retyped", "unknown",
 	} {
 		if got := dems.Outcome(number).String(); got != want {
 			t.Errorf("outcome %d is %q, want %q", number, got, want)

@@ -126,6 +126,10 @@ func Command(t *rapid.T) dems.Command {
 			c.Places = maybePlaces(t, c.Seats)
 		case dems.ParamApart:
 			c.Apart = own(t)
+		case dems.ParamSeatTypes:
+			c.TicketTypes = maybeTypes(t, c.Count())
+		case dems.ParamTicketType:
+			c.Retyping = &dems.Retyping{TicketType: TicketType(t)}
 		case dems.ParamOverLimit:
 			c.OverLimit = own(t)
 		case dems.ParamScannedAt, dems.ParamCheckedIn:

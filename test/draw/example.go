@@ -19,7 +19,7 @@ func ExampleRequest(op dems.Op) dems.Request {
 		Capacity: "3", Bookings: "cancel", Limit: "7", After: "16", Seconds: "90", Label: "Talks & <more>",
 		OrderID: "Cart:7|a", Items: `[{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}]`,
 		HoldSeconds: "120", Ticket: "812", Code: "AEBAGBAFAYDQQCIKBMGA2DQPCA",
-		PlanID: "TOR:main", Name: `Main "hall"`, Place: `"Süd"/A/7`, Exchange: "true",
+		PlanID: "TOR:main", Name: `Main "hall"`, Place: `"Süd"/A/7`, Exchange: "true", TicketType: `Élève "A"`,
 		Rows: `[{"section":"Stalls","row":"A","category":"stalls","places":"1-3","rank":2}]`,
 	}
 	if op.Parameters().Has(dems.ParamCode) {
@@ -57,6 +57,7 @@ func ExtendedRequest(op dems.Op) dems.Request {
 	r.Version, r.OverLimit = "815", "true"
 	r.ScannedAt, r.CheckedIn = "2019-05-10T08:45:00.25Z", "2019-05-10T08:45:00.25Z"
 	r.Places, r.Apart = `["Stalls/A/1","Stalls/A/2"]`, "true"
+	r.SeatTypes = `["Adult",null]`
 	r.FromOrder = `{"customerID":"MTLC0003","orderID":"guest-cart"}`
 	r.Drawing = `{"positions":[[-25,0],[0,3],[25,0]],"shapes":[{"kind":"text","at":[0,-50],"height":16,"rotation":-5,"text":"<Stage>"},` +
 		`{"kind":"polygon","at":[1,2],"points":[[0,0],[9,9]],"border":"#000000"},` +

@@ -46,6 +46,8 @@ func (m *mixedSales) request(op dems.Op) dems.Request {
 		*r.Field(dems.ParamSeatsPerCustomer) = "4"
 	case op == dems.AddEvent:
 		r.Capacity = "1"
+	case op == dems.SetTicketType:
+		r.Give(dems.ParamTicketType, "")
 	case op == dems.ReseatTicket:
 		r.Place = fmt.Sprint("Stalls/A/", 1+m.random.IntN(9))
 	}

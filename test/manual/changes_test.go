@@ -25,6 +25,7 @@ type record struct {
 	Ticket, Seats   uint64
 	Tickets         []uint64
 	Places, Holders []string
+	TicketTypes     []string
 	CheckedIn       time.Time
 	All             bool
 
@@ -55,7 +56,11 @@ func (r *record) event() string {
 func (r *record) newTickets() map[uint64]ticket {
 	tickets := map[uint64]ticket{}
 	for i := range r.Seats {
-		tickets[r.Ticket+i] = ticket{customer: r.CustomerID, event: r.event(), category: r.Category, place: r.placeAt(int(i))}
+		t := ticket{customer: r.CustomerID, event: r.event(), category: r.Category, place: r.placeAt(int(i))}
+		if len(r.TicketTypes) > 0 {
+			t.ticketType = r.TicketTypes[i]
+		}
+		tickets[r.Ticket+i] = t
 	}
 	return tickets
 }
@@ -230,6 +235,7 @@ var reactions = map[string]func(r *record, known ticketCopy, do duties){
 		}
 	},
 	"`\"outcome\":\"swapped\"`": sendNewTickets,
+	"`\"outcome\":\"retyped\"`": func(r *record, _ ticketCopy, do duties) { do.add("Send", r.Ticket) },
 	"`replaced`":                func(r *record, _ ticketCopy, do duties) { do.add("Send", r.Ticket) },
 	"`formerPlaces`": func(r *record, _ ticketCopy, do duties) {
 		do.add("Send", r.Ticket)
@@ -396,6 +402,8 @@ func (c ticketCopy) apply(r *record) {
 		if other := r.Exchanged; other != nil {
 			c.update(other.Ticket, func(t *ticket) { t.place = other.Place })
 		}
+	case "setTicketType":
+		c.update(r.Ticket, func(t *ticket) { t.ticketType = r.TicketType })
 	case "checkIn":
 		c.update(r.Ticket, func(t *ticket) { t.checkedIn, t.outside = r.CheckedIn, false })
 	case "checkOut":

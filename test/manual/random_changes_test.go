@@ -173,6 +173,7 @@ var operations = []dems.Op{
 	dems.CheckIn, dems.CheckIn, dems.ReseatTicket, dems.ReseatTicket, dems.SwapEvent, dems.SwapEvent, dems.PutPlan,
 	dems.RemovePlan, dems.AddType, dems.RemoveEvent, dems.CancelEvent, dems.HoldSeat, dems.ReleaseHold,
 	dems.LeaveWaitlist, dems.CancelOrder, dems.CancelTicket, dems.UndoCheckIn, dems.CheckOut, dems.ReplaceTicket,
+	dems.SetTicketType,
 }
 
 // request returns an operation, and values for any parameters that it may have. Most requests are about a valid
@@ -211,6 +212,10 @@ func (b *boxOffice) request() (dems.Op, map[string]string) {
 	switch op {
 	case dems.BookEvent, dems.HoldSeat, dems.JoinWaitlist: // they fail for a customer who has seats
 		p["customerID"] = b.pick(customers...)
+		p["ticketTypes"] = map[string]string{"1": `["Child"]`, "2": `[null,"Adult"]`}[p["seats"]]
+	case dems.SetTicketType: // always another type than before, so that the ticket has to be sent again
+		number, _ := strconv.ParseUint(p["ticket"], 10, 64)
+		p["ticketType"] = map[bool]string{true: "Child", false: "Adult"}[b.state.tickets[number].ticketType == "Adult"]
 	case dems.ReleaseHold:
 		reuseTargetOf(dems.HoldSeat)
 	case dems.LeaveWaitlist:

@@ -22,7 +22,8 @@ import (
 //   - A replacement ends an unused ticket of the same seat. From level 4 on, a moved ticket keeps its number.
 //   - Each numbered seat has a place of its category, no place is taken twice, and only managers take blocked ones.
 //   - Former places are those that the tickets had. An order that is taken over ends as a whole.
-//   - Only a put that names ticket types changes those of seats, and it gives new seats only types that their event lists.
+//   - Only a request that names ticket types changes those of seats, and it gives new seats only types that their event lists.
+//     The seats that a waiting-list entry gets have its types.
 //   - A revision is higher than all former ones of its event or order.
 //   - A change of dates, times or venue has the former values, and names everybody who has a seat.
 //   - A removal moves bookings only to the events that it may move them to, and counts the used tickets.
@@ -93,6 +94,8 @@ func (l *Ledger) operate(c *dems.Change) {
 		l.replace(l.event(c.Event), c)
 	case dems.ReseatTicket:
 		l.reseat(l.event(c.Event), c)
+	case dems.SetTicketType:
+		l.retype(l.event(c.Event), c)
 	case dems.PutPlan, dems.RemovePlan:
 		l.changePlan(c)
 	default:

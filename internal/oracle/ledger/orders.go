@@ -121,7 +121,7 @@ func (l *Ledger) clearItem(e *event, c *dems.Change, category string) {
 // ticket type, and then the oldest.
 //
 // Below level 7, a specified seat number ranks above use. Changes do not show the level, so both rankings are accepted
-// unless asked has ticket types, which need level 7.
+// unless asked has ticket types, which need level 7. With those, the choice of level 11 is accepted, too.
 func keepsRightTickets(tickets []*ticket, stays func(*ticket) bool, asked dems.Item) bool {
 	isPicked := func(t *ticket) bool { return slices.Contains(slices.Collect(asked.Places.All()), t.place) }
 	// keepsBy sorts the tickets by preferences, the most important first, and reports whether exactly the first
@@ -145,7 +145,8 @@ func keepsRightTickets(tickets []*ticket, stays func(*ticket) bool, asked dems.I
 			has, isAsked := hasSeat[t]
 			return isPicked(t) && has == isAsked
 		}
-		return keepsBy((*ticket).isUsed, isRepeated, keepsPlace, isNamed, func(t *ticket) bool { return isNamed(t) && stays(t) }, isPicked)
+		return keepsByType(tickets, stays, asked) ||
+			keepsBy((*ticket).isUsed, isRepeated, keepsPlace, isNamed, func(t *ticket) bool { return isNamed(t) && stays(t) }, isPicked)
 	}
 	isUsedElsewhere := func(t *ticket) bool { return t.isUsed() && !isPicked(t) }
 	return keepsBy((*ticket).isUsed, isPicked) || keepsBy(isPicked, isUsedElsewhere)

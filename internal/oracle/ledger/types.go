@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -56,15 +57,15 @@ func (l *Ledger) checkTypes(c *dems.Change, asked dems.Item, item *dems.OrderIte
 	}
 
 	if asked.TicketTypes != "" {
+		// From level 11 on, tickets keep their types in whatever order a request lists them. Picked places get theirs.
+		isAsAsked := maps.Equal(has, countTypes(asked.TicketTypes))
 		wanted := dems.Party{Places: asked.Places, TicketTypes: asked.TicketTypes}
-		for i := range int(item.Seats) {
-			seat, at := seatOf(dems.Party{Places: item.Places, TicketTypes: item.TicketTypes}, i), i
-			if asked.Places != "" {
-				at = max(0, slices.Index(slices.Collect(asked.Places.All()), string(seat.Places)))
-			}
-			if seat.TicketTypes != seatOf(wanted, at).TicketTypes {
-				l.objectf("the seats of %s have other types than were asked for", e.key)
-			}
+		for at, place := range slices.Collect(asked.Places.All()) {
+			i := max(0, slices.Index(slices.Collect(item.Places.All()), place))
+			isAsAsked = isAsAsked && seatOf(dems.Party{Places: item.Places, TicketTypes: item.TicketTypes}, i) == seatOf(wanted, at)
+		}
+		if !isAsAsked {
+			l.objectf("the seats of %s have other types than were asked for", e.key)
 		}
 		return
 	}
@@ -79,22 +80,49 @@ func (l *Ledger) checkTypes(c *dems.Change, asked dems.Item, item *dems.OrderIte
 	}
 }
 
-// broughtTypes counts the types and the seats that the order of a putOrder, and the one that it takes over, have of a
-// category.
+// broughtTypes counts the types and the seats that the order of a putOrder, and the order and the plain hold that it
+// takes over, have of a category.
 func (e *event) broughtTypes(c *dems.Change, category string) (types map[string]int, seats int) {
 	tickets := e.ticketsIn(&c.Orders[0], category)
 	lists, seats := []dems.TicketTypes{typesOf(tickets...)}, len(tickets)
 
-	for _, key := range []*dems.OrderKey{{Customer: c.Customer, ID: c.OrderID}, c.FromOrder} {
+	for _, key := range []*dems.OrderKey{{Customer: c.Customer, ID: c.OrderID}, c.FromOrder, {Customer: c.Customer}} {
 		if key == nil {
 			continue
 		}
-		if at := e.holdOf(key.Customer, dems.Party{OrderID: key.ID, Category: category}); at >= 0 {
+		if at := e.holdOf(key.Customer, dems.Party{OrderID: key.ID, Category: category}); at >= 0 && e.of(key.Customer).holds[at].Category == category {
 			h := e.of(key.Customer).holds[at]
 			lists, seats = append(lists, h.TicketTypes), seats+int(h.Count())
 		}
 	}
 	return countTypes(lists...), seats
+}
+
+// retype gives a ticket another type.
+func (l *Ledger) retype(e *event, c *dems.Change) {
+	t := cmp.Or(e.ticket(c.Customer, c.Ticket), e.ticket(c.Customer, 0))
+	if t != nil && t.kind != c.TicketType {
+		if c.TicketType != "" && countTypes(e.details.TicketTypes)[c.TicketType] == 0 {
+			l.objectf("ticket %d gets the type %q", c.Ticket, c.TicketType)
+		}
+		t.kind = c.TicketType
+	}
+
+	l.namedTicket(e, c.Customer, seatNamedBy(c))
+	if c.OrderID != "" && len(c.Orders) != 1 {
+		l.objectf("the order %s of %s changes, and is not named", c.OrderID, c.Customer)
+	}
+}
+
+// keepsByType reports whether an item that is updated to asked keeps its tickets as level 11 does: no unused one instead
+// of a used one, and of each type as many as it can.
+func keepsByType(tickets []*ticket, stays func(*ticket) bool, asked dems.Item) bool {
+	kept := slices.DeleteFunc(slices.Clone(tickets), func(t *ticket) bool { return !stays(t) })
+	keepsUnused := slices.ContainsFunc(kept, func(t *ticket) bool { return !t.isUsed() })
+	has, wanted := countTypes(typesOf(kept...)), countTypes(asked.TicketTypes)
+
+	isMissed := func(t *ticket) bool { return !stays(t) && (t.isUsed() && keepsUnused || has[t.kind] < wanted[t.kind]) }
+	return len(kept) == min(len(tickets), int(asked.Seats)) && !slices.ContainsFunc(tickets, isMissed)
 }
 
 // repeatedSeats returns the tickets that asked specifies exactly, by seat number and current ticket type. The value is

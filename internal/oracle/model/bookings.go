@@ -88,7 +88,7 @@ func (s State) bookAlone(c *dems.Command) (State, dems.Result) {
 	if isHeld {
 		left = left.unhold(e.key, h.seat)
 		wanted.seats, wanted.category = cmp.Or(wanted.seats, h.seats), cmp.Or(wanted.category, h.category)
-		wanted.own = e.placesIn(wanted.seat)
+		wanted.own, wanted.had = e.placesIn(wanted.seat), e.seatsIn(wanted.seat)
 		isPart := s.has(feature.Tickets) && wanted.seats < h.seats
 		if isCovered := wanted.seats == h.seats || isPart; isCovered && wanted.seat == h.seat {
 			wanted.kept = wanted.seats
@@ -100,6 +100,12 @@ func (s State) bookAlone(c *dems.Command) (State, dems.Result) {
 		return s, wanted.refusal(code)
 	}
 
+	wanted, isClear := s.settled(wanted, nil)
+	if !isClear {
+		return s, refused(dems.AmbiguousTickets)
+	}
+
+	wanted.types = s.inherited(wanted, given)
 	next, booked := left.issue(e.key, wanted.party)
 	result := dems.Result{Outcome: dems.Booked, Booking: e.key, Customer: c.Customer, Party: booked}
 	if old != nil {

@@ -291,7 +291,7 @@ func (s State) revise(c *dems.Command, cart *order) *draft {
 			event: i.event, party: party{seat: r.next.seat(i), seats: seats, apart: wanted.Apart},
 			kept: min(had.seats, seats), received: min(had.seats, seats) - min(mine, seats),
 			picked: wanted.Places, own: had.own, booked: len(s.ticketsIn(r.former, i)),
-			asked: wanted.TicketTypes, had: had.had,
+			asked: wanted.TicketTypes, had: had.had, inCart: s.seatsIn(cart, i),
 		})
 	}
 	return r
@@ -356,7 +356,7 @@ func (c claim) picksOthers() bool {
 func (s State) judgeOrder(r *draft) (dems.Code, int) {
 	c, isNew := r.command, r.former.items == nil
 	for _, i := range slices.Concat(r.next.items, r.former.items) {
-		changesTickets := r.claim(i).seats != len(s.ticketsIn(r.former, i)) || r.claim(i).picksOthers() || r.claim(i).asksOtherTypes()
+		changesTickets := r.claim(i).seats != len(s.ticketsIn(r.former, i)) || r.claim(i).picksOthers() || s.asksOtherTypes(r.claim(i))
 		if changesTickets && !r.next.isHeld && s.find(i.event).needsPayment(c.By) {
 			return dems.ForbiddenRole, slices.Index(r.next.items, i)
 		}
@@ -377,6 +377,12 @@ func (s State) judgeOrder(r *draft) (dems.Code, int) {
 	}
 	if r.next.isHeld && isNew && r.left.ownHolds(c.Customer) >= 10 {
 		return dems.TooManyHolds, -1
+	}
+	for at, i := range r.next.items {
+		var isClear bool
+		if r.claims[at], isClear = s.settled(r.claims[at], s.ticketsIn(r.former, i)); !isClear {
+			return dems.AmbiguousTickets, at
+		}
 	}
 
 	for _, i := range r.former.items {
@@ -418,10 +424,24 @@ func (s State) carryOut(r *draft) State {
 
 // shrink removes tickets of an item until at most wanted.seats remain, and returns the removed ones. Below level 7, it
 // prefers to keep those whose seats wanted selects, then those that are checked in, and then the oldest. From level 7
-// on, claim.leaving decides.
+// on, claim.leaving decides, unless State.settled has done so.
 func (s State) shrink(key dems.EventKey, of seat, wanted claim) (_ State, lost []ticket) {
 	e := *s.find(key)
 	e.bookings = slices.Clone(e.bookings)
+	if wanted.stay != nil {
+		position := -1
+		e.bookings = slices.DeleteFunc(e.bookings, func(t ticket) bool {
+			if t.seat != of {
+				return false
+			}
+			if position++; slices.Contains(wanted.stay, position) {
+				return false
+			}
+			lost = append(lost, t)
+			return true
+		})
+		return s.with(e), lost
+	}
 	if s.has(feature.TicketTypes) {
 		for _, at := range slices.Backward(wanted.leaving(e.bookings, of)) {
 			e.bookings, lost = slices.Delete(e.bookings, at, at+1), append(lost, s.find(key).bookings[at])

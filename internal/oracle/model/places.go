@@ -283,6 +283,9 @@ func (s State) reseat(one claim) State {
 	e.bookings = slices.Clone(e.bookings)
 	one.seatByType(&e)
 	places := naive.Assign(e.placesIn(one.seat), naive.Names(one.places))
+	if one.stay != nil && one.picked != "" { // claim.matched has put them in the order of the tickets
+		places = naive.Names(one.picked)
+	}
 	for i, t := range e.bookings {
 		if t.seat == one.seat {
 			e.bookings[i].place, places = places[0], places[1:]

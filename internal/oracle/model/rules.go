@@ -59,6 +59,7 @@ var rules = map[dems.Op]rule{
 	dems.CancelTicket:  {do: State.cancelTicket, roles: buyers},
 	dems.ReplaceTicket: {do: State.replaceTicket, roles: buyers, level: 4},
 	dems.ReseatTicket:  {do: State.reseatTicket, roles: buyers, level: 5},
+	dems.SetTicketType: {do: State.setTicketType, roles: buyers, level: 11},
 	dems.CheckIn:       {do: State.checkIn, roles: doors, isLocal: true},
 	dems.UndoCheckIn:   {do: State.undoCheckIn, roles: doors, isLocal: true},
 	dems.CheckOut:      {do: State.checkOut, roles: doors, isLocal: true, level: 4},
@@ -77,7 +78,7 @@ func (s State) Do(c *dems.Command) (State, dems.Result) {
 	case s.level < r.level, isConditionalOrder && !s.has(feature.Tickets), c.FromOrder != nil && !s.has(feature.Ushering),
 		c.Plan != nil && c.Plan.Drawing != nil && !s.has(feature.Drawings),
 		c.Bookings == dems.Archive && !s.has(feature.Seasons), c.OverLimit && !s.has(feature.OverLimit),
-		!c.ScannedAt.IsZero() && !s.has(feature.LateScans):
+		!c.ScannedAt.IsZero() && !s.has(feature.LateScans), c.TicketTypes != "" && !s.has(feature.WaitingTypes):
 		return s, refused(dems.UpgradeRequired)
 	}
 

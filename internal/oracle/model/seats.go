@@ -44,7 +44,7 @@ type party struct {
 	seats  int
 	places dems.PlaceList   // of seats that are taken
 	apart  bool             // of seats that are asked for
-	types  dems.TicketTypes // of seats that are taken, if one has any
+	types  dems.TicketTypes // of seats that are taken or waited for, if one has any
 }
 
 // partyOf returns what a command asks for outside of orders.
@@ -196,6 +196,9 @@ type claim struct {
 
 	asked dems.TicketTypes
 	had   []dems.Seat // the seats that the customer had before: the booked ones, those of a cart, and the others
+
+	inCart int   // how many of had are those of a cart
+	stay   []int // from level 11 on, if it asks for types: which of its tickets stay, counted from 0
 }
 
 func (c claim) isNew() bool { return c.seats > c.kept }

@@ -115,7 +115,7 @@ func (s State) give(key dems.EventKey, tickets ...ticket) State {
 func (s State) book(key dems.EventKey, p party) State {
 	tickets := make([]ticket, p.seats)
 	for at := range tickets {
-		tickets[at] = ticket{seat: p.seat, number: s.nextTicket(), place: p.place(at)}
+		tickets[at] = ticket{seat: p.seat, number: s.nextTicket(), place: p.place(at), kind: typeAt(p.types, at)}
 	}
 	return s.give(key, tickets...)
 }

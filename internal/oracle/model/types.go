@@ -1,9 +1,11 @@
 package model
 
 import (
+	"maps"
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/oracle/naive"
 )
 
@@ -45,7 +47,10 @@ func (c claim) askedSeats() (seats []dems.Seat) {
 }
 
 // asksOtherTypes reports whether the claim, which keeps its tickets and their places, changes the type of one.
-func (c claim) asksOtherTypes() bool {
+func (s State) asksOtherTypes(c claim) bool {
+	if s.has(feature.KeptTypes) && c.picked == "" && c.asked != "" {
+		return !maps.Equal(kindsOf(c.askedSeats()), kindsOf(c.had[:c.booked]))
+	}
 	for at, asked := range c.askedSeats() {
 		isSame := at < len(c.had) && c.had[at].TicketType == asked.TicketType
 		if c.picked != "" {
@@ -60,10 +65,9 @@ func (c claim) asksOtherTypes() bool {
 
 // asksUnlistedType reports whether more seats than before would have a type that their event does not list.
 func (s State) asksUnlistedType(c claim) bool {
-	listed := slices.Collect(valueOf(s.find(c.event).details).TicketTypes.All())
 	for name := range c.asked.All() {
 		isOther := func(one dems.Seat) bool { return one.TicketType != name }
-		if name != "" && !slices.Contains(listed, name) && len(without(c.askedSeats(), isOther)) > len(without(c.had, isOther)) {
+		if !s.find(c.event).lists(name) && len(without(c.askedSeats(), isOther)) > len(without(c.had, isOther)) {
 			return true
 		}
 	}
@@ -71,8 +75,7 @@ func (s State) asksUnlistedType(c claim) bool {
 }
 
 // withTypes gives the seats of a claim the types that it asks for. If it asks for none, those that had no ticket get
-// the types of the seats that were held. Types are matched to seats by seat number where possible, and otherwise in
-// order.
+// the types of the seats that were held.
 func (s State) withTypes(c claim) State {
 	e := *s.find(c.event)
 	seats := e.seatsIn(c.seat)
@@ -80,18 +83,10 @@ func (s State) withTypes(c claim) State {
 	if c.asked != "" {
 		open, given = seats, c.askedSeats()
 	}
-
-	at := func(some []dems.Seat, place string) int {
-		return slices.IndexFunc(some, func(one dems.Seat) bool { return one.Place == place && place != "" })
+	if c.asked != "" && c.picked == "" && s.has(feature.KeptTypes) {
+		given = c.keepHeldTypes(seats[len(c.stay):])
 	}
-	placeless := without(given, func(one dems.Seat) bool { return at(open, one.Place) >= 0 })
-	for i := range open {
-		if same := at(given, open[i].Place); same >= 0 {
-			open[i].TicketType = given[same].TicketType
-		} else if len(placeless) > 0 {
-			open[i].TicketType, placeless = placeless[0].TicketType, placeless[1:]
-		}
-	}
+	handOut(open, given)
 
 	e.bookings, e.holds = slices.Clone(e.bookings), slices.Clone(e.holds)
 	for i := range e.holds {
@@ -105,6 +100,21 @@ func (s State) withTypes(c claim) State {
 		}
 	}
 	return s.with(e)
+}
+
+// handOut gives the open seats the types of given: by seat number where possible, and otherwise in order.
+func handOut(open, given []dems.Seat) {
+	at := func(some []dems.Seat, place string) int {
+		return slices.IndexFunc(some, func(one dems.Seat) bool { return one.Place == place && place != "" })
+	}
+	placeless := without(given, func(one dems.Seat) bool { return at(open, one.Place) >= 0 })
+	for i := range open {
+		if same := at(given, open[i].Place); same >= 0 {
+			open[i].TicketType = given[same].TicketType
+		} else if len(placeless) > 0 {
+			open[i].TicketType, placeless = placeless[0].TicketType, placeless[1:]
+		}
+	}
 }
 
 // typeAsked returns the type with which the claim picks the place of t, or else the type of t.

@@ -11,11 +11,14 @@ import (
 
 func (s State) join(c *dems.Command) (State, dems.Result) {
 	e, wanted := s.find(c.Event), partyOf(c)
+	wanted.types = c.TicketTypes.OrNone()
 	switch {
 	case e == nil:
 		return s, refused(dems.EventNotFound)
 	case !e.sells(wanted.category):
 		return s, refused(dems.UnknownCategory)
+	case slices.ContainsFunc(slices.Collect(wanted.types.All()), func(name string) bool { return !e.lists(name) }):
+		return s, e.unknownType()
 	case e.seatsOf(c.Customer) > 0:
 		return s, refused(e.duplicate(c.Customer))
 	case e.awaitedBy(c.Customer):

@@ -21,6 +21,7 @@ var rules = map[string]rule{
 	"cancelTicket":  (*batch).cancelTicket,
 	"replaceTicket": (*batch).replaceTicket,
 	"reseatTicket":  (*batch).reseatTicket,
+	"setTicketType": (*batch).setTicketType,
 	"checkIn":       (*batch).checkIn,
 	"undoCheckIn":   (*batch).undoCheckIn,
 

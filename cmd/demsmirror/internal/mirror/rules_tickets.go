@@ -77,6 +77,10 @@ func (b *batch) reseatTicket(c *dems.Change) error {
 	return err
 }
 
+func (b *batch) setTicketType(c *dems.Change) error {
+	return b.update(c.Event, c.Customer, c.Ticket, func(t *ticket) { t.ticketType = text(c.TicketType) })
+}
+
 // checkIn stores the time of the first check-in, which the change repeats when a guest returns.
 func (b *batch) checkIn(c *dems.Change) error {
 	return b.update(c.Event, c.Customer, c.Ticket, func(t *ticket) { t.checkedInAt = instantOf(c.CheckedIn) })

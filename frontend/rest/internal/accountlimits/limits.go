@@ -78,7 +78,7 @@ func (k countedKeys) add(who caller, command *dems.Command) (mustCount bool) {
 // weightOf returns how many writes command counts as. Even the largest command is allowed after a pause.
 func weightOf(command *dems.Command) int {
 	items := command.OrderItems()
-	bytes := len(command.Places)
+	bytes := len(command.Places) + len(command.TicketTypes)
 	for i := range items {
 		bytes += len(items[i].Places) + len(items[i].TicketTypes)
 	}

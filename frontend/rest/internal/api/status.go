@@ -67,6 +67,7 @@ var statuses = map[dems.Code]int{
 	dems.NotTogether:           http.StatusConflict,
 	dems.CommandFailed:         http.StatusConflict,
 	dems.UnknownTicketType:     http.StatusConflict,
+	dems.AmbiguousTickets:      http.StatusConflict,
 	dems.NotOver:               http.StatusConflict,
 	dems.OtherCheckIn:          http.StatusConflict,
 	dems.OfflineDoorsDisabled:  http.StatusConflict,

@@ -165,8 +165,8 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 	switch {
 	case p == 0:
 		return d.unknown(m)
-	// null clears an event's field or a seating plan's drawing.
-	case m.kind == 'n' && field.Of(p) != nil, m.kind == 'n' && p == dems.ParamDrawing:
+	// null clears an event's field, a seating plan's drawing or a ticket's type.
+	case m.kind == 'n' && field.Of(p) != nil, m.kind == 'n' && (p == dems.ParamDrawing || p == dems.ParamTicketType):
 	case m.kind == 'n' && p == dems.ParamCapacity:
 		m.text = "null"
 	case m.kind == '0' && p == dems.ParamIfMatch: // ifMatch may be a number, like an event's revision field

@@ -27,6 +27,15 @@ var (
 	seatTypes = object{{"items", object{{"type", []any{"string", "null"}}}}}
 )
 
+// The name ticketTypes has two meanings, and openapi_source.json describes only the event's field. requestedSeatTypes is
+// the partial schema of the parameter of joinWaitlist, and changedTypes is that of either one in the change feed.
+var (
+	requestedSeatTypes = seatTypes.with("maxItems", dems.MaxSeats).with("description", "One of the event's ticket types, or "+
+		"`null`, for each seat. The seats that the customer gets from the waiting list have these types. Requires feature level 11.")
+	changedTypes = seatTypes.with("description", "For `addEvent`, the event's new ticket types, or `null` if they were removed. "+
+		"For a booking, hold or waiting-list entry, the ticket type of each seat, or `null` for a seat without one.")
+)
+
 // requestField returns the schema of the event field f in a request, without the "type" keyword.
 func requestField(f *field.Field) object {
 	var schema object

@@ -100,6 +100,9 @@ func (g *generator) requestValue(r *Route, name string) object {
 		}
 
 		written := g.Values[name].Request
+		if p == dems.ParamSeatTypes { // its name is also that of an event's field
+			written = requestedSeatTypes
+		}
 		if f := field.Of(p); f != nil {
 			return typed(p, requestField(f).merge(written))
 		}
@@ -121,8 +124,9 @@ func (g *generator) changeParameters() object {
 			all |= op.LoggedParameters().With(dems.ParamRows).With(dems.ParamDrawing)
 		}
 	}
-	// A change has the check-in's time as a result instead.
-	all &^= dems.ParameterSet(0).With(dems.ParamScannedAt).With(dems.ParamCheckedIn)
+	// A change has the check-in's time and the ticket's type as results instead. The types of seats share their name, and
+	// so their schema, with those of an event.
+	all &^= dems.ParameterSet(0).With(dems.ParamScannedAt).With(dems.ParamCheckedIn).With(dems.ParamTicketType).With(dems.ParamSeatTypes)
 
 	var properties object
 	for p := range all.All() {
@@ -134,7 +138,7 @@ func (g *generator) changeParameters() object {
 			schema = placeItems.merge(schema)
 		}
 		if p == dems.ParamTicketTypes {
-			schema = listedTypes.merge(schema)
+			schema = changedTypes
 		}
 		properties = properties.with(p.String(), typed(p, schema))
 	}
@@ -154,14 +158,14 @@ func (g *generator) partyFields() object {
 	return properties.with("split", object{{"type", "boolean"}, {"description", "True if the seats are not all next to each other."}})
 }
 
-// typed adds the JSON type of p to schema, unless schema is a reference. An event's fields may also be null.
+// typed adds the JSON type of p to schema, unless schema is a reference. An event's fields and a ticket's type may also be null.
 func typed(p dems.Parameter, schema object) object {
 	if schema.get("$ref") != nil {
 		return schema
 	}
 
 	var kind any = typeOf(p)
-	if field.Of(p) != nil {
+	if field.Of(p) != nil || p == dems.ParamTicketType {
 		kind = []any{kind, "null"}
 	}
 	return object{{"type", kind}}.merge(schema)
