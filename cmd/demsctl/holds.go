@@ -56,7 +56,10 @@ customer in line whose request can be met. The seats are booked immediately, unl
 set up with --paid or --offer-seconds, in which case they are held for the customer.
 
 A customer who asks for several seats gets all of them at the same time, and keeps their position in
-line until enough are available. Use "demsctl schedule" to see that position.`
+line until enough are available. Use "demsctl schedule" to see that position.
+
+If the event has ticket types, choose one for each seat with --ticket-types. The seats that the
+customer gets then have those types. This needs feature level 11.`
 
 	leave := operation(p, dems.LeaveWaitlist, "leave EVENT", "Leave a waiting list", `
   demsctl --user OTWC0001 waitlist leave seminar/TORA100519`, cli.ReadEvent)

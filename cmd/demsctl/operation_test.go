@@ -30,6 +30,9 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 		"--user TORM2345 event add TORM100519 seminar --capacity 3",
 		"--user MTLM0001 event add MTLA110519 conference --capacity 3",
 	}
+	if slices.Contains(arguments, "set-type") {
+		setup = append(setup, "cluster upgrade --yes")
+	}
 	if !slices.Contains(arguments, "book") {
 		setup = append(setup, "--user MTLC0001 book TORM100519 seminar")
 	}

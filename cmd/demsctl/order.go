@@ -79,14 +79,12 @@ the first item. If every item needs the same types, you can list them just once.
 empty for a seat that has no type.
 
 If you specify seat numbers, the first type goes to the first seat, and so on. Otherwise, you can
-list an item's types in any sequence: demsctl assigns them so that existing tickets keep their types
-where possible, and it never swaps the types of two tickets. To change the type of a single ticket,
-use "ticket set-type".
+list an item's types in any sequence, and existing tickets keep theirs. To change the type of a
+single ticket, use "ticket set-type".
 
-If you omit --ticket-types, existing tickets keep their types. Take care when you reduce the number
-of seats, because DEMS removes the newest unused tickets, whatever their type. For example, if one of
-two adults drops out of a party with a child, the child's ticket might be the one that is removed. To
-prevent this, list the types that you want to keep: --ticket-types Adult,Child.
+If you omit --ticket-types, existing tickets keep their types. When you reduce an item that has
+several types, list the types that you want to keep: --ticket-types Adult,Child. Otherwise the order
+fails with ambiguous_tickets, or below feature level 11 loses its newest unused tickets.
 
 With --from-order, a shop or manager can move the seats of another held order into this one, which
 deletes the other order. This is useful when a visitor chooses seats first and signs in afterwards.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -25,6 +26,16 @@ func seatsOperation(p *cli.Program, op dems.Op, use, short, example string,
 		if err := countPlaces(&c.Seats, c.Places); err != nil {
 			return err
 		}
+		if command.Flags().Changed("ticket-types") {
+			text, _ := given(command.Flags(), "ticket-types")
+			listed, _ := dems.ParseTicketTypes(text) // dealTypes reports an invalid list
+			c.Seats = cmp.Or(c.Seats, uint32(listed.Len()))
+			seats := []dems.Item{{Seats: c.Seats}}
+			if err := dealTypes(seats, text); err != nil {
+				return fmt.Errorf("--ticket-types %.200q: %w", text, err)
+			}
+			c.TicketTypes = seats[0].TicketTypes
+		}
 		return read(c, arguments)
 	})
 
@@ -35,6 +46,9 @@ func seatsOperation(p *cli.Program, op dems.Op, use, short, example string,
 	if op.Parameters().Has(dems.ParamPlaces) {
 		command.Flags().Var(&commandline.RepeatedFlag{Kind: "list"}, "places",
 			"seat `numbers`, such as Stalls/A/7,Stalls/A/5 (default: the best available seats)")
+	}
+	if op.Parameters().Has(dems.ParamSeatTypes) {
+		command.Flags().Var(&commandline.RepeatedFlag{Kind: "list"}, "ticket-types", "ticket `types` for the seats, such as Adult,Child")
 	}
 	addApart(command.Flags())
 	return command

@@ -11,6 +11,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
+	"dems/internal/feature"
 )
 
 func ticketSetTypeCommand(p *cli.Program) *cobra.Command {
@@ -18,8 +19,9 @@ func ticketSetTypeCommand(p *cli.Program) *cobra.Command {
 		Use:   "set-type TICKET TYPE",
 		Short: "Change a ticket's type, and keep its number and code",
 		Long: `Change the type of one ticket, for example when a guest with a student ticket has no student ID and
-pays the difference. The ticket keeps its number and code, and the rest of its order is unchanged.
-Pass "" to remove the type. Only tickets that are part of an order can have a type.`,
+pays the difference. The ticket keeps its number, code and seat. Pass "" to remove the type.
+
+Below feature level 11, only tickets that are part of an order can have a type.`,
 		Example: "  demsctl --user TORM2345 ticket set-type 4 Adult",
 		RunE: func(command *cobra.Command, arguments []string) error {
 			number, err := parseTicket(arguments[0])
@@ -31,7 +33,7 @@ Pass "" to remove the type. Only tickets that are part of an order can have a ty
 				return err
 			}
 
-			update, err := retypingOrder(command.Context(), api, number, arguments[1])
+			update, err := retyping(command.Context(), api, number, arguments[1])
 			if err != nil {
 				return err
 			}
@@ -46,11 +48,24 @@ Pass "" to remove the type. Only tickets that are part of an order can have a ty
 				return err
 			}
 
-			// The result is that of any updated order, so it looks like a sale.
-			p.Note(fmt.Sprintf("changed only the type of ticket %d; no additional seat was sold", number))
+			if update.Op == dems.PutOrder { // the result is that of any updated order, so it looks like a sale
+				p.Note(fmt.Sprintf("changed only the type of ticket %d; no additional seat was sold", number))
+			}
 			return nil
 		},
 	}
+}
+
+// retyping returns the command that sets the type of ticket number to name at the cluster's feature level.
+func retyping(ctx context.Context, api *client.Client, number uint64, name string) (dems.Command, error) {
+	registry, err := api.Registry(ctx)
+	if err != nil {
+		return dems.Command{}, err
+	}
+	if !feature.Has(registry.Level, feature.WaitingTypes) {
+		return retypingOrder(ctx, api, number, name)
+	}
+	return dems.Command{Op: dems.SetTicketType, Ticket: number, Retyping: &dems.Retyping{TicketType: name}}, nil
 }
 
 // retypingOrder returns a putOrder that resubmits the order of ticket number, with that ticket's type set to name. Its
@@ -61,8 +76,8 @@ func retypingOrder(ctx context.Context, api *client.Client, number uint64, name 
 		return dems.Command{}, err
 	}
 	if found.Ticket == nil || found.Ticket.OrderID == "" {
-		return dems.Command{}, errors.New("this ticket is not part of an order, so it can't have a type: " +
-			"cancel it, and sell the seat again with order put")
+		return dems.Command{}, cli.Failuref(dems.UpgradeRequired, "Ticket %d is not part of an order, so it can have a type only "+
+			"from feature level 11. An operator can raise the cluster's level with demsctl cluster upgrade --yes.", number)
 	}
 
 	customer, id := found.Ticket.Customer, found.Ticket.OrderID
@@ -102,13 +117,18 @@ func typesOfTickets(tickets []dems.TicketBody) []string {
 	return names
 }
 
-// keepTicketTypes rearranges the types in a putOrder so that the tickets that stay keep theirs. The cluster hands out
-// types in ticket order, so Adult,Child would otherwise exchange the types of two printed tickets for a child and an adult.
+// keepTicketTypes rearranges the types in a putOrder so that the tickets that stay keep theirs. Below level 11, the
+// cluster hands out types in ticket order, so Adult,Child would exchange the types of printed tickets for a child and an
+// adult.
 func keepTicketTypes(ctx context.Context, p *cli.Program, api *client.Client, asked *dems.Command) error {
 	items := asked.OrderItems()
 	isByTicket := func(item dems.Item) bool { return item.TicketTypes.Len() > 1 && item.Places == "" }
 	if asked.Op != dems.PutOrder || !slices.ContainsFunc(items, isByTicket) {
 		return nil
+	}
+
+	if registry, err := api.Registry(ctx); err != nil || feature.Has(registry.Level, feature.KeptTypes) {
+		return err
 	}
 
 	current, err := api.GetOrder(ctx, asked.Customer, asked.OrderID)

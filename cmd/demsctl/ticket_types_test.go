@@ -139,10 +139,11 @@ func TestOneTicketChangesItsTypeAndTheTotalsFollow(t *testing.T) {
 	b.run(cli.ExitDone, "book --customer TORC:2 "+pan+" --category "+panCategory, "")
 	b.run(cli.ExitDone, "check-in "+pan+" --ticket 2", "")
 
-	b.says(cli.ExitDone, "ticket set-type 2 Adult", "", "changed only the type of ticket 2")
+	b.says(cli.ExitDone, "ticket set-type 2 Adult", "", "Retyped: [Adult] ticket 2")
 	b.says(cli.ExitDone, "ticket show 2", "", "[Adult] ticket 2", "seat /C/5", codePattern.FindAllString(booked, -1)[1])
 	b.says(cli.ExitRefused, "ticket set-type 2 Dog", "", "unknown_ticket_type")
-	b.says(cli.ExitUsage, "ticket set-type 4 Adult", "", "not part of an order")
+	b.says(cli.ExitDone, "ticket set-type 4 Child", "", "Retyped: [Child] ticket 4") // it is in no order
+	b.says(cli.ExitDone, `ticket set-type 4 ""`, "", "Retyped: ticket 4")
 
 	b.expect(cli.ExitDone, "event totals "+pan, "", `TICKET TYPE  CATEGORY  BOOKED  CHECKED IN
 (none)       Stalls    1       0
@@ -151,6 +152,42 @@ Child        Stalls    1       0
 Total                  4       1
 `)
 	b.says(cli.ExitDone, "event totals -o json "+pan, "", `{"booked":4,"checkedIn":1,"totals":[`, `"ticketType":"Adult","booked":2,"checkedIn":1}`)
+}
+
+func TestTypesAtLevel10AndAfterTheRaise(t *testing.T) {
+	t.Parallel()
+
+	const join = "waitlist join " + pan + " --customer TORC:3 --seats 2 --ticket-types Adult,Child"
+	b := newBoxOffice(t)
+	b.run(cli.ExitDone, "event add "+pan+" --capacity 3 --seats-per-customer 2 --ticket-types Adult,Child", "")
+	b.run(cli.ExitDone, "order put a --customer TORC:1 "+pan+"=2 --ticket-types Adult,Adult", "")
+	b.run(cli.ExitDone, "book --customer TORC:2 "+pan, "")
+
+	b.says(cli.ExitDone, "ticket set-type 2 Child", "", "changed only the type of ticket 2")
+	b.says(cli.ExitRefused, "ticket set-type 3 Child", "", "upgrade_required")
+	b.says(cli.ExitRefused, join, "", "upgrade_required")
+
+	b.run(cli.ExitDone, "cluster upgrade --yes", "")
+	b.says(cli.ExitRefused, "order put a --customer TORC:1 "+pan+"=1", "", "ambiguous_tickets")
+	b.says(cli.ExitRefused, "order put a --customer TORC:1 "+pan+"=1 --ticket-types '[null]'", "", "ambiguous_tickets")
+	b.says(cli.ExitDone, "ticket set-type 3 Child", "", "[Child] ticket 3")
+	b.says(cli.ExitDone, join, "", "types Adult, Child")
+	waiting := b.wholeExport()
+
+	b.run(cli.ExitDone, "order cancel a --customer TORC:1", "")
+	b.says(cli.ExitDone, "ticket show 5", "", "[Child] ticket 5")
+	b.says(cli.ExitDone, "changes --customer TORC:3", "", "types Adult, Child")
+
+	// An import can book seats with types only in an order. It recognises those that have their types without one.
+	for _, format := range []string{"csv", "ndjson"} {
+		bookings, _ := b.run(cli.ExitDone, "export bookings --format "+format, "")
+		b.says(cli.ExitDone, "import -", bookings, "Imported: 2 unchanged.")
+	}
+	restored := newBoxOffice(t)
+	restored.run(cli.ExitDone, "cluster upgrade --yes", "")
+	restored.run(cli.ExitDone, "import -", waiting)
+	restored.says(cli.ExitDone, "booking --customer TORC:2 "+pan, "", "Child")
+	restored.says(cli.ExitDone, "waitlist list "+pan, "", "types Adult, Child")
 }
 
 func TestSetTypeAdvisesNoFlagThatItLacks(t *testing.T) {

@@ -24,6 +24,7 @@ func TestDryRunHasEveryRefusalOfItsOperations(t *testing.T) {
 	elsewhere := []dems.Code{
 		dems.ForbiddenRole, dems.ForbiddenCity, dems.ForbiddenCustomer, // Command.Permit finds these
 		dems.TooManyHolds, dems.OrderNotFound, dems.AlreadyCheckedIn, // a table holds, takes over and cancels nothing
+		dems.AmbiguousTickets,                                                                        // it reduces no order, and only the run shows the types of an offer
 		dems.PreconditionFailed, dems.IdempotencyKeyReused, dems.CommandFailed, dems.UpgradeRequired, // only the run shows these
 	}
 	source := strings.ToLower(seatCheckList.ReplaceAllString(sourceOf(t, "*.go"), ""))

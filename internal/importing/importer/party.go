@@ -252,6 +252,8 @@ func (p *Plan) partyStep(o *party) Step {
 	items := o.items()
 	step.Refusal = cmp.Or(lost, o.checkRepeatedTypes(), checkSize(items), o.checkPlaces(items))
 	switch {
+	case p.isBookedAlone(o, items):
+		step.Refusal, step.Unchanged = nil, true
 	case step.Refusal != nil:
 	case o.orderID == "":
 		step.Command.Event = items[0].Event

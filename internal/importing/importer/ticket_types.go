@@ -249,6 +249,22 @@ func typesAgree(said, has dems.Item) bool {
 	return said.TicketTypes == "" || slices.Equal(seats(said), seats(has))
 }
 
+// isBookedAlone reports whether the guest of a new implied order has exactly its items already, outside of any order. Such
+// seats have got their types from a waiting list or from setTicketType.
+func (p *Plan) isBookedAlone(o *party, items []dems.Item) bool {
+	if !o.isImplied || o.present != nil || len(items) != 1 {
+		return false
+	}
+
+	lots := p.seatsOf(guest{items[0].Event, o.customer})
+	if len(lots) != 1 || lots[0].OrderID != "" {
+		return false
+	}
+	has := dems.Item{Event: items[0].Event, Seats: lots[0].Seats, Category: lots[0].Category, Places: lots[0].Places}
+	has.TicketTypes = lots[0].TicketTypes
+	return has.TicketTypes != "" && isAsSaid(has, items[0])
+}
+
 // markDoubledGuests rejects each new implied order (see party.isImplied) whose guest already has seats. That happens if
 // the guest list was imported before without its ticket types, and the order would book the guest twice.
 func (p *Plan) markDoubledGuests() {

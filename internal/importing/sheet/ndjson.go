@@ -38,7 +38,10 @@ func (r *Reading) parseLine(text string, row *Row) *Problem {
 	if err == nil {
 		exported.complete(&command, &r.options)
 		row.Command, row.Cancelled = command, exported.hasExpired(r.options.Today)
-		row.Exported = exported.orderID != ""
+		if command.Op != dems.JoinWaitlist && command.TicketTypes != "" && command.OrderID == "" {
+			row.implyOrder()
+		}
+		row.Exported = exported.orderID != "" || row.LacksOrder
 		return nil
 	}
 
@@ -115,7 +118,7 @@ func decodeParameter(request *dems.Request, p dems.Parameter, value jsontext.Val
 	request.Give(p, "")
 
 	switch kind := value.Kind(); {
-	case kind == 'n' && field.Of(p) != nil: // it clears the detail
+	case kind == 'n' && (field.Of(p) != nil || p == dems.ParamTicketType): // it clears the value
 		return nil
 	case p.IsValue(), kind == '0' && p.IsNumber(), kind == 'n' && p == dems.ParamCapacity:
 		*request.Field(p) = string(value)

@@ -48,7 +48,7 @@ func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (t
 	}
 
 	id, given := members["orderID"]
-	if isItem := op == dems.BookEvent || !taken.expires.IsZero(); !isItem || !given {
+	if isItem := op == dems.BookEvent || !taken.expires.IsZero(); !isItem {
 		return taken, nil
 	}
 	delete(members, "orderID")
@@ -61,7 +61,8 @@ func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (t
 	}
 
 	switch {
-	case json.Unmarshal(id, &taken.orderID) != nil || !dems.ValidOrderID(taken.orderID):
+	case !given && taken.types == "":
+	case given && (json.Unmarshal(id, &taken.orderID) != nil || !dems.ValidOrderID(taken.orderID)):
 		return taken, errors.New("orderID must be a JSON string of up to 64 characters from A-Z a-z 0-9 . _ - : |")
 	case hasKey:
 		return taken, errors.New("an order item cannot have an idempotency key; write the order as one putOrder")
@@ -71,7 +72,7 @@ func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (t
 
 // complete gives a command its order and its types, and a hold the time that it has left.
 func (m exportedMembers) complete(command *dems.Command, options *Options) {
-	if m.orderID != "" {
+	if m.orderID != "" || m.types != "" {
 		command.OrderID, command.TicketTypes = m.orderID, m.types.OrNone()
 	}
 	command.CapacityFollows = command.CapacityFollows || m.follows

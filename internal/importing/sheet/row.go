@@ -26,7 +26,7 @@ type Row struct {
 	// Exported says that the row is an item of an order in a file that DEMS has written.
 	Exported bool
 
-	// The remaining fields, up to LacksOrder, are set only for tables. A field is zero if the row does not have it.
+	// The following fields, up to Contact, are set only for tables. A field is zero if the row does not have it.
 
 	City dems.City
 	Slot dems.Slot // that of a short ID, of a cell, or else of the start time

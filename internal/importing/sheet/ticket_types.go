@@ -153,15 +153,18 @@ func (p *rowParser) readTicketTypes() {
 
 	guests := p.reading.typedGuests
 	needsOrder := command.TicketTypes != "" || guests != nil && guests[guestOf(p.row)]
-	if !needsOrder || command.OrderID != "" {
-		return
+	if needsOrder && command.OrderID == "" {
+		p.row.implyOrder()
 	}
+}
 
-	name := p.row.Details.Date.String()
-	if command.Event.ID.Valid() {
-		name = command.Event.ID.String()
+// implyOrder puts the row into an order that is named after its event, because only an order can book seats with types.
+func (r *Row) implyOrder() {
+	name := r.Details.Date.String()
+	if r.Command.Event.ID.Valid() {
+		name = r.Command.Event.ID.String()
 	}
-	command.OrderID, p.row.LacksOrder = name[:min(len(name), dems.MaxOwnNameBytes)], true
+	r.Command.OrderID, r.LacksOrder = name[:min(len(name), dems.MaxOwnNameBytes)], true
 }
 
 // guestKey is a customer, and what a row says about which event it books.

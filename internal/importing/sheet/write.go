@@ -176,7 +176,7 @@ func commandFor(line *dems.ExportLine) *dems.Command {
 		}
 	}
 
-	isPlainSeat := line.Count() == 1 && line.Category == "" && line.OrderID == "" && line.Places == ""
+	isPlainSeat := line.Count() == 1 && line.Category == "" && line.OrderID == "" && line.Places == "" && line.TicketTypes == ""
 	if !isPlainSeat {
 		command.Party = dems.Party{Seats: line.Count(), Category: line.Category, OrderID: line.OrderID, Places: line.Places}
 		command.TicketTypes = line.TicketTypes
