@@ -384,6 +384,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"guarded names", testPageGuardsNames},
 		{"printed guest list", testPagePrintsGuestList},
 		{"remembered ticket types", testPageRemembersTypes},
+		{"waiting with ticket types", testPageWaitsWithTypes},
 		{"evening", testPageInTheEvening},
 		{"element after the show", testElementAfterTheShow},
 		{"waiting customer", testCustomerWaitsCheaply},

@@ -11,6 +11,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"dems/cluster"
+	"dems/test/internal/harness"
 )
 
 // typeField returns an expression for the field of a seat's ticket type.
@@ -84,8 +87,8 @@ func testPageSchoolClass(t *testing.T, p *consoleProxy) {
 	w.auditLayouts("class-totals", ".panel")
 }
 
-// testPageOfferAsksForTypes accepts an offer from the waiting list. The page must ask for the ticket types first,
-// because they could not be added afterwards.
+// testPageOfferAsksForTypes accepts an offer from the waiting list. Its entry has no ticket types, so the page must ask
+// for them first.
 func testPageOfferAsksForTypes(t *testing.T, p *consoleProxy) {
 	const seats = `{"eventType":"seminar","eventID":"TOR:concert","seats":3}`
 	p.putEvent(concert, eventFields{
@@ -214,18 +217,23 @@ func testPageVisitorsTypes(t *testing.T, p *consoleProxy) {
 	w.click("Add to order")
 	w.waitUntil(`document.querySelector('.order').innerText.includes('1 × Adult, 1 × Child')`)
 
-	// Another tab exchanges the types just before the page looks at the order.
+	// Another tab adds an adult just before the page looks at the order.
 	const look = "GET .*/orders/"
 	p.on(look, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		p.on(look, passOn)
-		p.changeOrder(visitor, usualHoldSeconds, `{"eventType":"seminar","eventID":"TOR:concert","seats":2,"ticketTypes":["Child","Adult"]}`)
+		p.changeOrder(visitor, usualHoldSeconds, `{"eventType":"seminar","eventID":"TOR:concert","seats":3,"ticketTypes":["Adult","Adult","Child"]}`)
 		frontEnd.ServeHTTP(w, r)
 	})
-	w.click("Remove one seat: " + concertLabel)
+	const oneAdultFewer = "[data-do=oneFewerOfType][data-kind=Adult]"
+	w.clickOn(oneAdultFewer)
 	w.shows("The order was changed elsewhere")
-	w.waitUntil(`document.querySelector('.order').innerText.includes('1 × Child, 1 × Adult')`)
+	w.waitUntil(`document.querySelector('.order').innerText.includes('2 × Adult, 1 × Child')`)
 
-	w.click("Remove one seat: " + concertLabel)
+	w.has(0, "[data-do=oneFewer]") // it would remove the child
+	w.auditLayouts("types-order", ".order")
+	w.clickOn(oneAdultFewer)
+	w.waitUntil(`document.querySelector('.order').innerText.includes('1 × Adult, 1 × Child')`)
+	w.clickOn(oneAdultFewer)
 	w.click("Book a seat")
 	w.has(4, ".qr") // three from before, and the child's that was left in the order
 	schedule := p.mustSend(visitor, http.MethodGet, "/v1/customers/"+visitor+"/bookings", "")
@@ -287,8 +295,45 @@ func testElementTypes(_ *testing.T, p *consoleProxy) {
 	w.waitUntil(types + ` === '[null,null]'`)
 }
 
-// testPageRemembersTypes joins a waiting list with an adult and a child, and gets the offer on two devices. Only the
-// device that has joined remembers the types.
+// testPageWaitsWithTypes joins a waiting list with an adult and a child at level 11, and books the offer on another
+// device. A manager then gives a type to a ticket that is in no order.
+func testPageWaitsWithTypes(t *testing.T, p *consoleProxy) {
+	_, err := p.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise})
+	harness.MustSucceed(t, err)
+	p.stageConcerts(eventFields{"capacity": 3, "offerSeconds": 3600, "ticketTypes": []string{"Adult", "Child"}})
+	p.book("TORC:cy", concert) // ticket 1
+	p.bookOrder("TORC:bob", "1", orderItem(concert, 2, noCategory))
+	w := p.open(visitor, phoneWidth)
+	w.clickOn("[data-do=join]")
+	w.click("One more: Child")
+	w.clickOn(".chooser .main")
+	w.showsIn(".waits", "1 × Adult, 1 × Child")
+	w.waitUntil(`!Object.keys(localStorage).some((key) => key.startsWith('dems-wait-types'))`)
+	p.cancelBooking("TORC:bob", concert)
+
+	other := p.open(visitor, phoneWidth)
+	other.waitUntil(`[...document.querySelectorAll('.held-types input')].map(({value}) => value).join() === '1,1'`)
+	other.clickOn("[data-do=take]")
+	other.has(1, bookingCard)
+	p.expectBooked(visitor, map[string]int{"Adult": 1, "Child": 1}, nil)
+
+	codes := p.codesOf("TORC:cy")
+	manager := p.open("TORM0001", desktopWidth)
+	manager.click("Find a guest")
+	manager.typeKeys("TORC:cy" + kb.Enter)
+	manager.click("Change type of ticket 1")
+	manager.waitUntil(`document.activeElement.id === 'newType'`)
+	manager.typeKeys("C") // selects Child
+	manager.click("Save the type")
+	manager.has(0, "[data-submit=saveType]")
+	p.expectBooked("TORC:cy", map[string]int{"Child": 1}, nil)
+	if after := p.codesOf("TORC:cy"); !slices.Equal(after, codes) {
+		t.Errorf("the codes were %q, and are %q", codes, after)
+	}
+}
+
+// testPageRemembersTypes joins a waiting list with an adult and a child at level 10, and gets the offer on two devices.
+// Only the device that has joined remembers the types.
 func testPageRemembersTypes(_ *testing.T, p *consoleProxy) {
 	p.stageConcerts(eventFields{"capacity": 2, "offerSeconds": 3600, "ticketTypes": []string{"Adult", "Child"}})
 	p.bookOrder("TORC:bob", "1", orderItem(concert, 2, noCategory))

@@ -11,6 +11,7 @@ const reasons = {
   already_checked_in: 'error.alreadyCheckedIn',
   already_held: 'error.alreadyHeld',
   already_waiting: 'error.alreadyWaiting',
+  ambiguous_tickets: 'error.ambiguousTickets',
   command_failed: 'error.commandFailed',
   event_full: 'error.eventFull',
   in_order: 'error.inOrder',

@@ -59,7 +59,7 @@ export class Session {
     this.contact = new Load(() => this.isAccount || undefined, () => {
       return this.api.get(`${customerPath(this.user)}/contact`);
     });
-    /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[]}>} */
+    /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[], level?: number}>} */
     this.registry = new Load(() => this.isKnown || undefined, () => this.api.get('/v1/registry'));
     /** @type {Load<true, {types: {eventType: string, label?: string}[]}>} */
     this.namedTypes = new Load(() => this.browses || undefined, () => this.api.get('/v1/types'));

@@ -96,6 +96,7 @@
  * @property {number} [ticket]
  * @property {{ticket: number, customerID?: string}} [replaced] the ticket that a replacement has invalidated
  * @property {string} [place]
+ * @property {string} [ticketType]
  * @property {string[]} [formerPlaces]
  * @property {Guest} [exchanged] the ticket that has swapped seats with this one
  * @property {{items: (Item & {tickets?: Ticket[]})[], expires?: string}} [order] as it is afterwards

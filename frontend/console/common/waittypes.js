@@ -1,12 +1,17 @@
-// The ticket types that were chosen when joining a waiting list. The cluster stores only the number of seats.
+// The ticket types that were chosen when joining a waiting list. Below feature level 11, the cluster stores only the
+// number of seats, so the browser remembers the types.
 
 import {keyOf} from './keys.js';
 import {device} from './storage.js';
+
+/** typesLevel is the first feature level at which waiting-list entries and tickets outside orders can have types. */
+const typesLevel = 11;
 
 /** joinTime is for how many milliseconds an entry is kept while its request may still be on its way. */
 const joinTime = 900_000;
 
 /** @typedef {import('./types.js').EventKey} EventKey */
+/** @typedef {import('./session.js').Session} Session */
 /** @typedef {Record<string, {types: (string | null)[], at: number} | undefined>} Remembered by the event's key */
 
 /**
@@ -16,13 +21,30 @@ const joinTime = 900_000;
 const storageKey = (customer) => `dems-wait-types ${location.pathname} ${customer}`;
 
 /**
- * rememberTypes is called before the request is sent, so that a reload can't lose the types.
+ * storesAllTypes reports whether the cluster is known to store types outside orders.
+ * @param {Session} session
+ */
+export function storesAllTypes(session) {
+  return (session.registry.value?.level ?? 0) >= typesLevel;
+}
+
+/**
+ * typesToJoinWith returns the ticketTypes for a request that joins a waiting list. If the cluster can't store them, it
+ * remembers them instead. That happens before the request is sent, so that a reload can't lose them.
+ * @param {Session} session
  * @param {string} customer
  * @param {EventKey} event
  * @param {(string | null)[]} [types] one for each seat
  */
-export function rememberTypes(customer, event, types) {
-  store(customer, {...device.get(storageKey(customer)), [keyOf(event)]: types && {types, at: Date.now()}});
+export async function typesToJoinWith(session, customer, event, types) {
+  if (types && !storesAllTypes(session)) { // the level is not known yet after a sign-in, or may have been raised
+    await session.registry.refresh();
+  }
+
+  const isStored = storesAllTypes(session);
+  const entry = types && !isStored ? {types, at: Date.now()} : undefined;
+  store(customer, {...device.get(storageKey(customer)), [keyOf(event)]: entry});
+  return isStored ? types : undefined;
 }
 
 /**

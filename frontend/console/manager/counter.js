@@ -15,7 +15,7 @@ import {Picks, apartField} from '../common/picks.js';
 import {mostSeats, total} from '../common/quantities.js';
 import {Reseating} from './reseating.js';
 import {aSeat, freeByCategory, merged, seatsIn, typeWords} from '../common/seats.js';
-import {rememberTypes} from '../common/waittypes.js';
+import {typesToJoinWith} from '../common/waittypes.js';
 import {count, keyOf} from '../common/words.js';
 import {paces} from '../common/polling.js';
 
@@ -246,12 +246,12 @@ export class CounterPanel {
     const {customer, check} = named;
     const {eventType, eventID} = this.#event;
     const apart = new FormData(form).has('apart') || !this.picks.couldSitTogether(party) || undefined;
-    rememberTypes(customer, this.#event, party.ticketTypes);
+    const ticketTypes = await typesToJoinWith(this.view.session, customer, this.#event, party.ticketTypes);
     await this.view.send({
       what: `Adding ${whoIs(customer)} to the waiting list`,
       method: 'POST',
       path: `${customerPath(customer)}/waits`,
-      body: {eventType, eventID, seats: party.seats, category: party.category || undefined, apart},
+      body: {eventType, eventID, seats: party.seats, category: party.category || undefined, apart, ticketTypes},
       memo: {customer},
       check,
       done: ({wait}) => {

@@ -1,5 +1,6 @@
 // The recent changes of an event as its manager sees them.
 
+import {isolated} from '../common/bidi.js';
 import {appointment, moment} from '../common/captions.js';
 import {eventsOf, isOfOrder} from '../common/changes.js';
 import {readChanges} from '../common/feed.js';
@@ -35,6 +36,9 @@ const deeds = {
   reseatTicket: ({ticket, place, exchanged}) => {
     return `moved ticket ${ticket} to ${placeWords([place])}${exchanged ? `, swapping with ` +
       `ticket ${exchanged.ticket}` : ''}`;
+  },
+  setTicketType: ({ticket, ticketType}) => {
+    return ticketType ? `changed ticket ${ticket} to ${isolated(ticketType)}` : `removed the type of ticket ${ticket}`;
   },
   undoCheckIn: ({ticket}) => `undid the check-in of ticket ${ticket}`,
 };

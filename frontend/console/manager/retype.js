@@ -6,16 +6,17 @@ import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, loaded} from '../common/parts.js';
+import {storesAllTypes} from '../common/waittypes.js';
 
 /** @typedef {import('../common/types.js').Ticket} Ticket */
 /** @typedef {{revision: number, items: import('../common/types.js').Booking[]}} Order */
 
 /**
- * Retype sends the ticket's whole order again with one type changed. If-Match keeps it from rebooking a seat that was
- * cancelled in the meantime.
+ * Retype sets the type of a ticket. Below feature level 11, it has to send the ticket's whole order again with one type
+ * changed. If-Match keeps that from rebooking a seat that was cancelled in the meantime.
  */
 export class Retype {
-  /** @type {{ticket: number, path: string} | undefined} the ticket whose form is open, and the path of its order */
+  /** @type {{ticket: number, path?: string} | undefined} the ticket whose form is open, and the order to send */
   opened = undefined;
   /** @type {string | undefined} the selected type, once it was touched; empty for none */
   #selected = undefined;
@@ -26,7 +27,8 @@ export class Retype {
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     retype: ({value, dataset}) => {
-      this.opened = {ticket: Number(value), path: orderPath(this.panel.customer, dataset.order)};
+      const path = this.#needsOrder ? orderPath(this.panel.customer, dataset.order) : undefined;
+      this.opened = {ticket: Number(value), path};
       this.#selected = undefined;
       return this.order.refresh();
     },
@@ -46,30 +48,43 @@ export class Retype {
     this.panel = panel;
   }
 
-  /** @param {string | null} type */
-  async #save(type) {
-    const {opened, panel} = this;
-    const order = this.order.value?.order;
-    if (!opened || !order) {
-      return;
+  get #needsOrder() {
+    return !storesAllTypes(this.panel.view.session);
+  }
+
+  /**
+   * request returns the request that gives the opened ticket a type, if there can be one.
+   * @param {string | null} type
+   */
+  #request(type) {
+    const {opened} = this;
+    if (!opened?.path) {
+      return opened && {path: `/v1/tickets/${opened.ticket}/type`, body: {ticketType: type}};
     }
 
     // An item keeps its seat numbers and types if they are left out. Types are assigned to the tickets in sequence.
+    const order = this.order.value?.order;
     const isChanged = (/** @type {Ticket} */ {ticket}) => ticket === opened.ticket;
-    const items = order.items.map(({eventType, eventID, seats, category, tickets = []}) => {
+    const items = order?.items.map(({eventType, eventID, seats, category, tickets = []}) => {
       const types = tickets.map((ticket) => isChanged(ticket) ? type : ticket.ticketType ?? null);
       return {eventType, eventID, seats, category, ticketTypes: tickets.some(isChanged) ? types : undefined};
     });
-    if (!items.some(({ticketTypes}) => ticketTypes)) { // the ticket has just been cancelled or replaced
+    const hasTicket = items?.some(({ticketTypes}) => ticketTypes); // it may just have been cancelled or replaced
+    return hasTicket ? {path: opened.path, headers: {'If-Match': `"${order?.revision}"`}, body: {items}} : undefined;
+  }
+
+  /** @param {string | null} type */
+  async #save(type) {
+    const {opened, panel} = this;
+    const request = this.#request(type);
+    if (!opened || !request) {
       return;
     }
 
     await panel.view.send({
       what: `Changing the type of ticket ${opened.ticket}`,
       method: 'PUT',
-      path: opened.path,
-      headers: {'If-Match': `"${order.revision}"`},
-      body: {items},
+      ...request,
       done: async () => {
         this.opened = undefined;
         await panel.schedule.refresh();
@@ -84,12 +99,12 @@ export class Retype {
   }
 
   /**
-   * button is only for the tickets of orders, because no other ticket can have a type.
    * @param {Ticket} ticket
    * @param {string[]} offered the types of its event
    */
   button({ticket, orderID, ticketType}, offered) {
-    return Boolean(orderID) && (offered.length > 0 || Boolean(ticketType)) && html`
+    const canHaveType = Boolean(orderID) || !this.#needsOrder;
+    return canHaveType && (offered.length > 0 || Boolean(ticketType)) && html`
       <button class="quiet" data-do="retype" value="${ticket}" data-order="${orderID}"
         aria-label="Change type of ticket ${ticket}">Change type</button>`;
   }
@@ -103,6 +118,7 @@ export class Retype {
       return false;
     }
 
+    const lacksOrder = Boolean(this.opened.path) && !this.order.value;
     const selected = this.#selected ?? ticketType;
     const options = [...new Set([...offered, ticketType, ''])].map((type) => html`
       <option value="${type}" ${type === selected && html`selected`}>${type || 'No type'}</option>`);
@@ -116,7 +132,7 @@ export class Retype {
         <p>The ticket keeps its number and its code.</p>
         ${this.order.failure && loaded(this.order, 'the order', () => false)}
         <p class="do" data-key="do">
-          <button class="main" ${blockedIf(this.panel.view.action.busy || !this.order.value)}>Save the type</button>
+          <button class="main" ${blockedIf(this.panel.view.action.busy || lacksOrder)}>Save the type</button>
           <button type="button" class="quiet" data-do="keepType">Cancel</button>
         </p>
       </form>`;

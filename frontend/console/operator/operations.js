@@ -20,6 +20,7 @@ export const operations = {
   checkOut: 'checks a guest out',
   replaceTicket: 'replaces a ticket',
   reseatTicket: 'moves a guest to another seat',
+  setTicketType: 'changes the type of a ticket',
   putPlan: 'saves a seating plan',
   removePlan: 'removes a seating plan',
 };

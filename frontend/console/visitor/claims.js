@@ -14,7 +14,7 @@ import {plainItem} from './order.js';
 import {blockedIf} from '../common/parts.js';
 import {summary} from '../common/summary.js';
 import {ifUnchanged} from './unchanged.js';
-import {rememberTypes} from '../common/waittypes.js';
+import {typesToJoinWith} from '../common/waittypes.js';
 import {eventOf, keyOf, labelled} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
@@ -110,9 +110,8 @@ export class Claims {
       return;
     }
 
-    const {ticketTypes, ...seats} = party ?? {};
-    rememberTypes(this.view.customer, event, ticketTypes);
-    const body = {eventType: event.eventType, eventID: event.eventID, ...seats};
+    const ticketTypes = await typesToJoinWith(this.view.session, this.view.customer, event, party?.ticketTypes);
+    const body = {eventType: event.eventType, eventID: event.eventID, ...party, ticketTypes};
     await this.view.send(t('doing.join', {event: this.view.label(event, party)}), 'POST', 'waits', body);
     catchFocus(`.ev button[value="${keyOf(event)}"]`);
     catchFocus(bookingsHeading);

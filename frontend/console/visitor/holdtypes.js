@@ -12,7 +12,7 @@ import {keyOf} from '../common/words.js';
 /** @typedef {import('../common/types.js').EventKey} EventKey */
 /** @typedef {import('../common/types.js').Hold} Hold */
 
-/** HoldTypes books such a hold as an order, because the tickets of a plain booking can never get types. */
+/** HoldTypes books such a hold as an order, because a plain booking cannot specify types. */
 export class HoldTypes {
   /** @type {Map<string, Quantities>} by choiceKey */
   #choices = new Map();
@@ -57,6 +57,10 @@ export class HoldTypes {
    * @param {Hold} hold
    */
   #proposal(hold) {
+    if (hold.ticketTypes) { // those of its waiting-list entry
+      return hold.ticketTypes;
+    }
+
     const [offered, seats] = [this.#offered(hold), hold.seats ?? 1];
     if (offered.length === 1) {
       return Array(seats).fill(offered[0]);
@@ -88,7 +92,10 @@ export class HoldTypes {
    */
   #item(hold) {
     const {eventType, eventID, category} = hold;
-    return {eventType, eventID, category, ...this.#choiceFor(hold).partyIn()};
+    const choice = this.#choiceFor(hold);
+    const item = {eventType, eventID, category, ...choice.partyIn()};
+    // An item without types would inherit those of the hold, so "No type" has to be stated.
+    return hold.ticketTypes ? {...item, ticketTypes: choice.typesIn()} : item;
   }
 
   /**

@@ -1,8 +1,10 @@
 // The order in which a customer collects seats of several events. The cluster holds it, so the page keeps nothing.
 
+import {isolated} from '../common/bidi.js';
 import {howToBuy} from '../common/buying.js';
 import {bookingsHeading} from './eventlink.js';
 import {seatingOf} from '../common/hall.js';
+import {hallWords} from '../common/hallwords.js';
 import {randomName} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {rich, t} from '../common/language.js';
@@ -43,6 +45,7 @@ export class Order {
   handlers = {
     oneMore: (button) => this.#change(button.value, 1),
     oneFewer: (button) => this.#change(button.value, -1),
+    oneFewerOfType: (button) => this.#change(button.value, -1, button.dataset.kind || null),
     removeItem: (button) => this.#change(button.value, -Infinity),
     takeOut: (button) => this.#takeOut(button.value),
     extend: () => this.#sendFromSide(t('doing.extend'), this.holds),
@@ -176,16 +179,19 @@ export class Order {
   /**
    * @param {string} key of an item
    * @param {number} difference in seats
+   * @param {string | null} [type] of the seat to remove, if the item has several; otherwise its last seat goes
    */
-  #change(key, difference) {
+  #change(key, difference, type) {
     const item = this.holds.find((hold) => itemKey(hold) === key);
-    if (!item) {
+    const removed = type === undefined ? Infinity : item?.ticketTypes?.lastIndexOf(type) ?? -1;
+    if (!item || removed < 0) {
       return undefined;
     }
 
+    // The last seat number goes in any case, so that the party stays together.
     const seats = Math.max(seatsIn([item]) + difference, 0);
-    const {places, ticketTypes} = item;
-    const resized = {...item, seats, places: places?.slice(0, seats), ticketTypes: ticketTypes?.slice(0, seats)};
+    const ticketTypes = item.ticketTypes?.filter((_, index) => index !== removed).slice(0, seats);
+    const resized = {...item, seats, places: item.places?.slice(0, seats), ticketTypes};
     const items = this.holds.map((hold) => hold === item ? resized : hold).filter((one) => one.seats !== 0);
     const label = this.view.label(item, {category: item.category});
     return this.#sendFromSide(t(seats > 0 ? 'doing.hold' : 'doing.remove', {count: seats, event: label}), items);
@@ -301,14 +307,25 @@ export class Order {
       step('oneFewer', t('order.oneFewer'), '−', seats === 1), party, step('oneMore', t('order.oneMore'), '+', hasAll),
     ];
 
+    // With several types, "one fewer" would have to guess who isn't coming.
+    const types = [...new Set(hold.ticketTypes)];
+    const isMixed = types.length > 1 && !view.forbidsHolding(hold);
+    const removals = types.map((type) => {
+      const words = t('order.oneFewerOfType', {type: isolated(type ?? hallWords.noType)});
+      return html`
+        <button class="quiet" data-do="oneFewerOfType" value="${itemKey(hold)}" data-kind="${type}"
+          aria-label="${labelled(words, label)}" ${blockedIf(view.action.busy)}>${words}</button>`;
+    });
+
     return html`
       <li data-key="${itemKey(hold)}">
         ${summary(view.session, hold)}
         ${hold.places && html`<p data-key="places">${seatingOf(hold)}</p>`}
         ${hold.ticketTypes && html`<p data-key="types">${typeWords(hold)}</p>`}
+        ${isMixed && html`<p class="do" data-key="removals">${removals}</p>`}
         ${view.needsShop(hold) && html`<p data-key="paid">${howToBuy(view.session, hold)}</p>`}
         <p class="steps" data-key="steps">
-          <span>${(seats === 1 && hasAll) || view.forbidsHolding(hold) ? party : steps}</span>
+          <span>${(seats === 1 && hasAll) || isMixed || view.forbidsHolding(hold) ? party : steps}</span>
           <button class="quiet" data-do="removeItem" value="${itemKey(hold)}" ${blockedIf(view.action.busy)}
             aria-label="${t('order.removeEvent', {event: label})}">${t('order.remove')}</button>
         </p>
