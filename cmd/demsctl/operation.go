@@ -105,8 +105,8 @@ func bookingsCommand(p *cli.Program) *cobra.Command {
 
 	command.Long = `Show an event's guest list, in the order in which the bookings were made. Only managers in the
 event's city can do this. Each line is one seat, with its ticket number, ticket type, category,
-order, check-in and contact. Ticket codes are not shown. To sort or save the list, use
-"demsctl export guests".
+order and check-in. In a terminal, or with --names, it also has the contact. Ticket codes are not
+shown. To sort or save the list, use "demsctl export guests".
 
 A long list is fetched in pages, so it may change between one page and the next. With -o json, each
 page is printed as one line.`
@@ -261,7 +261,7 @@ func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems
 		}
 		p.NoteUnknown(result.Unknown)
 		noteSeatLimit(p, &asked, result)
-		noteClosingTime(p, &asked, result)
+		noteClosingTime(ctx, p, api, &asked, result)
 		noteHall(ctx, p, api, &asked, &result.Event, stated)
 		if result.Next == 0 {
 			spellDate(p, asked.Event.ID)

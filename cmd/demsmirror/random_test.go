@@ -84,7 +84,7 @@ func (r *randomCommands) next(export []dems.ExportLine) dems.Command {
 		}
 	case dems.RemoveEvent:
 		c.Event, c.Bookings = r.event(), pick(r, dems.Rebook, dems.Rebook, dems.CancelBookings, dems.Archive, dems.Archive)
-		if booking.Kind != "" && r.oneIn(4) {
+		if booking.Kind != "" && (r.oneIn(4) || r.atLevel3) { // few commands are at level 3, where rebooking differs
 			c.Event, c.Bookings, c.To = booking.Event.Key, dems.Rebook, r.event()
 		}
 	case dems.AddType:

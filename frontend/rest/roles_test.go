@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/cluster"
 	"dems/frontend/rest"
 )
 
@@ -51,6 +52,9 @@ func TestRolesOfOperations(t *testing.T) {
 	}
 
 	s := newSite(t).withTokens()
+	if _, err := s.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
+		t.Fatal(err)
+	}
 	for _, op := range dems.Ops() {
 		row := rows[op]
 		if op.ForCustomer() {

@@ -12,6 +12,7 @@ const reasons = {
   already_held: 'error.alreadyHeld',
   already_waiting: 'error.alreadyWaiting',
   ambiguous_tickets: 'error.ambiguousTickets',
+  closes_cannot_move: 'error.closesCannotMove',
   command_failed: 'error.commandFailed',
   event_full: 'error.eventFull',
   in_order: 'error.inOrder',

@@ -1,12 +1,12 @@
 // The step in which a manager gives one ticket another type.
 
 import {isolated} from '../common/bidi.js';
+import {hasFeature} from '../common/features.js';
 import {orderPath} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, loaded} from '../common/parts.js';
-import {storesAllTypes} from '../common/waittypes.js';
 
 /** @typedef {import('../common/types.js').Ticket} Ticket */
 /** @typedef {{revision: number, items: import('../common/types.js').Booking[]}} Order */
@@ -49,7 +49,7 @@ export class Retype {
   }
 
   get #needsOrder() {
-    return !storesAllTypes(this.panel.view.session);
+    return !hasFeature(this.panel.view.session, 'waitingTypes');
   }
 
   /**
