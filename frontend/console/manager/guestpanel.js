@@ -41,9 +41,9 @@ export class GuestPanel {
     /** @type {import('../common/types.js').Schedule} */
     const schedule = await api.get(`${customerPath(customer)}/bookings`, {}, signal);
 
-    const ordered = schedule.bookings.filter(({tickets}) => tickets.some(({orderID}) => orderID));
+    const typable = schedule.bookings.filter(({tickets}) => tickets.some((ticket) => this.retype.canType(ticket)));
     const known = this.former ? [this.former.shown] : [];
-    return {...schedule, terms: await this.terms.of(ordered, known, signal)};
+    return {...schedule, terms: await this.terms.of(typable, known, signal)};
   });
 
   /** @type {import('../common/types.js').Handlers} */

@@ -53,6 +53,14 @@ export class Retype {
   }
 
   /**
+   * canType reports whether the cluster can give a ticket a type.
+   * @param {{orderID?: string}} ticket
+   */
+  canType({orderID}) {
+    return Boolean(orderID) || !this.#needsOrder;
+  }
+
+  /**
    * request returns the request that gives the opened ticket a type, if there can be one.
    * @param {string | null} type
    */
@@ -103,8 +111,7 @@ export class Retype {
    * @param {string[]} offered the types of its event
    */
   button({ticket, orderID, ticketType}, offered) {
-    const canHaveType = Boolean(orderID) || !this.#needsOrder;
-    return canHaveType && (offered.length > 0 || Boolean(ticketType)) && html`
+    return this.canType({orderID}) && (offered.length > 0 || Boolean(ticketType)) && html`
       <button class="quiet" data-do="retype" value="${ticket}" data-order="${orderID}"
         aria-label="Change type of ticket ${ticket}">Change type</button>`;
   }
