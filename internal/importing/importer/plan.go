@@ -308,6 +308,9 @@ func (p *Plan) collect() error {
 			p.seeLine(row)
 			p.seeSeatsOfLine(row)
 			p.seeTypesOfLine(command)
+			if row.LacksOrder { // the cluster would accept the implied order beside seats that the guest already has
+				p.book(command.Event, command.Customer, true)
+			}
 		case command.Op == dems.BookEvent && command.Event.ID.Valid():
 			switch {
 			case row.LacksOrder || !p.hasAnswered(row): // join notes the rows that lack an order
