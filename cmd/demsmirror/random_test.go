@@ -84,7 +84,7 @@ func (r *randomCommands) next(export []dems.ExportLine) dems.Command {
 		}
 	case dems.RemoveEvent:
 		c.Event, c.Bookings = r.event(), pick(r, dems.Rebook, dems.Rebook, dems.CancelBookings, dems.Archive, dems.Archive)
-		if booking.Kind != "" && r.oneIn(4) {
+		if booking.Kind != "" && (r.oneIn(4) || r.atLevel3) { // few commands are at level 3, where rebooking differs
 			c.Event, c.Bookings, c.To = booking.Event.Key, dems.Rebook, r.event()
 		}
 	case dems.AddType:
@@ -100,6 +100,9 @@ func (r *randomCommands) next(export []dems.ExportLine) dems.Command {
 		c.Customer, c.Event, c.Seats, c.Category = r.customer(), item.Event, item.Seats, item.Category
 		if op == dems.HoldSeat {
 			c.Seconds = 60
+		}
+		if op == dems.JoinWaitlist {
+			c.TicketTypes = item.TicketTypes
 		}
 	case dems.SwapEvent:
 		item := r.item(export)
@@ -121,6 +124,8 @@ func (r *randomCommands) next(export []dems.ExportLine) dems.Command {
 		c.Ticket, c.Customer, c.OrderID = ticket, pick(r, dems.UserID{}, r.customer()), pick(r, "", r.orderID())
 	case dems.ReseatTicket:
 		c.Ticket, c.Place, c.Exchange = ticket, r.place(), !r.oneIn(3)
+	case dems.SetTicketType:
+		c.Ticket, c.Retyping = ticket, &dems.Retyping{TicketType: pick(r, "Adult", "Child's", "")}
 	case dems.CheckIn, dems.UndoCheckIn, dems.CheckOut:
 		c.Event, c.Ticket = booking.Event.Key, ticket
 		if op == dems.CheckOut && r.oneIn(4) {

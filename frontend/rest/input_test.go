@@ -231,7 +231,7 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 		add(field.name+" without a value", replacedBy(`"`+field.name+`"`), dems.MalformedRequest)
 		for _, value := range []string{"null", "true", "[]", "{}", `["x"]`, `{"x":1}`, "NaN", "'x'", "x", "", "01", "1.", ".1", "+1", "1e", "--1",
 			`"\ud800"`, `"\udc00\ud800"`, "\"\xff\"", "\"\xed\xa0\x80\"", "\"\n\"", `"\x"`, `"\u12"`, `"x`, strings.Repeat("[", 10_000)} {
-			mayBeNull := field.name == "monthlyLimit" || field.name == "capacity"
+			mayBeNull := field.name == "monthlyLimit" || field.name == "capacity" || field.name == "ticketType"
 			if field.list && value == `["x"]` || mayBeNull && value == "null" {
 				continue
 			}
@@ -279,7 +279,10 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			}
 			continue
 		}
-		if field.name == "label" || r.op == dems.PutPlan { // the name of a plan is such a text, too
+		if field.name == "ticketType" { // a request that omits it must not remove the type
+			add("no ticketType", "{}", dems.MalformedRequest)
+		}
+		if field.name == "label" || field.name == "ticketType" || r.op == dems.PutPlan { // the name of a plan is such a text, too
 			for _, value := range []string{`A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 201)} {
 				add(field.name+" "+value, replacedBy(`"`+field.name+`":"`+value+`"`), dems.MalformedRequest)
 			}

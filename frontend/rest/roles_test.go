@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/cluster"
 	"dems/frontend/rest"
 )
 
@@ -47,9 +48,13 @@ func TestRolesOfOperations(t *testing.T) {
 		dems.ListEventAvailability: managers, dems.AddType: managers, dems.GetEvent: {manager, otherManager, shop},
 		dems.CheckIn: atTheDoor, dems.UndoCheckIn: atTheDoor, dems.CheckOut: atTheDoor,
 		dems.GetTicket: forTicket, dems.CancelTicket: forTicket, dems.ReplaceTicket: forTicket, dems.ReseatTicket: forTicket,
+		dems.SetTicketType: forTicket,
 	}
 
 	s := newSite(t).withTokens()
+	if _, err := s.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
+		t.Fatal(err)
+	}
 	for _, op := range dems.Ops() {
 		row := rows[op]
 		if op.ForCustomer() {

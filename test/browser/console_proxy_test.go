@@ -385,6 +385,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"fresh lists", testListsAreReadAfresh},
 		{"printed guest list", testPagePrintsGuestList},
 		{"remembered ticket types", testPageRemembersTypes},
+		{"waiting with ticket types", testPageWaitsWithTypes},
 		{"evening", testPageInTheEvening},
 		{"tonight from abroad", testPageFromAbroad},
 		{"staff abroad", testPageOfStaffAbroad},

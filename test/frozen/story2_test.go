@@ -135,9 +135,10 @@ func isOfLevel2(op dems.Op, code dems.Code) bool {
 }
 
 // isAboveLevel4 reports whether a level from 5 on has added a refusal to an older operation. The first two names
-// are of level 7, and the third is of level 9.
+// are of level 7, the third is of level 9, and the rest are of level 11.
 func isAboveLevel4(op dems.Op, code dems.Code) bool {
-	return isOfLevel5(op, code) || slices.Contains([]string{"not_over", "unknown_ticket_type", "other_check_in"}, code.String())
+	later := []string{"not_over", "unknown_ticket_type", "other_check_in", "ambiguous_tickets", "closes_cannot_move"}
+	return isOfLevel5(op, code) || slices.Contains(later, code.String())
 }
 
 // isOfLevel5 reports whether level 5 has added a refusal to an older operation.

@@ -11,6 +11,7 @@ const reasons = {
   already_checked_in: 'error.alreadyCheckedIn',
   already_held: 'error.alreadyHeld',
   already_waiting: 'error.alreadyWaiting',
+  ambiguous_tickets: 'error.ambiguousTickets',
   closes_cannot_move: 'error.closesCannotMove',
   command_failed: 'error.commandFailed',
   event_full: 'error.eventFull',

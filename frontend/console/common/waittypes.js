@@ -1,5 +1,7 @@
-// The ticket types that were chosen when joining a waiting list. The cluster stores only the number of seats.
+// The ticket types that were chosen when joining a waiting list. Below feature level 11, the cluster stores only the
+// number of seats, so the browser remembers the types.
 
+import {hasFeature} from './features.js';
 import {keyOf} from './keys.js';
 import {device} from './storage.js';
 
@@ -7,6 +9,7 @@ import {device} from './storage.js';
 const joinTime = 900_000;
 
 /** @typedef {import('./types.js').EventKey} EventKey */
+/** @typedef {import('./session.js').Session} Session */
 /** @typedef {Record<string, {types: (string | null)[], at: number} | undefined>} Remembered by the event's key */
 
 /**
@@ -16,13 +19,23 @@ const joinTime = 900_000;
 const storageKey = (customer) => `dems-wait-types ${location.pathname} ${customer}`;
 
 /**
- * rememberTypes is called before the request is sent, so that a reload can't lose the types.
+ * typesToJoinWith returns the ticketTypes for a request that joins a waiting list. If the cluster can't store them, it
+ * remembers them instead. That happens before the request is sent, so that a reload can't lose them.
+ * @param {Session} session
  * @param {string} customer
  * @param {EventKey} event
  * @param {(string | null)[]} [types] one for each seat
  */
-export function rememberTypes(customer, event, types) {
-  store(customer, {...device.get(storageKey(customer)), [keyOf(event)]: types && {types, at: Date.now()}});
+export async function typesToJoinWith(session, customer, event, types) {
+  if (types && !hasFeature(session, 'waitingTypes')) {
+    // The level is not known yet after a sign-in, or may have been raised.
+    await session.registry.refresh();
+  }
+
+  const isStored = hasFeature(session, 'waitingTypes');
+  const entry = types && !isStored ? {types, at: Date.now()} : undefined;
+  store(customer, {...device.get(storageKey(customer)), [keyOf(event)]: entry});
+  return isStored ? types : undefined;
 }
 
 /**
