@@ -64,11 +64,11 @@ func TestRequestsOfTheCatalogue(t *testing.T) {
 		{sent(api.PutCityZone(ctx, hamlet.ID.City, "York", "UTC")), `PUT /v1/cities/TOR {"name":"York","zone":"UTC"}`},
 		{
 			sent(api.RemoveEventTo(ctx, hamlet, next)),
-			"DELETE /v1/events/play/TOR:hamlet?bookings=rebook&to=seminar/TOR:next",
+			"DELETE /v1/events/play/TOR:hamlet?to=seminar/TOR:next",
 		},
 		{
 			sent(api.PreviewRemovalTo(ctx, hamlet, next)),
-			"GET /v1/events/play/TOR:hamlet/removal?bookings=rebook&to=seminar/TOR:next",
+			"GET /v1/events/play/TOR:hamlet/removal?to=seminar/TOR:next",
 		},
 		{sent(api.GetBookingSchedule(ctx, userID(t, "TORC:Auth0|a:b"))), "GET /v1/customers/TORC:Auth0%7Ca:b/bookings"},
 		{

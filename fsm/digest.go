@@ -96,8 +96,7 @@ const (
 	outboxSummarySeed
 	outboxRecordSeed
 	proofCutoffSeed
-
-	unsentOfferSeed uint64 = 60
+	unsentOfferSeed
 )
 
 // seedFor combines kind, which is one of the seeds above, with number, such as the tag of a record's owner. The hash of

@@ -108,10 +108,10 @@ const (
 	contactBlock
 	outboxSummaryBlock
 	outboxRecordBlock
-	proofCutoffBlock // of level 11
 
-	unsentOfferBlock blockKind = 50 // of level 11; the kinds directly before it are unused
-	blockKindCount             = unsentOfferBlock + 1
+	proofCutoffBlock // this and the following are of level 11
+	unsentOfferBlock
+	blockKindCount
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

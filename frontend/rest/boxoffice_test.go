@@ -174,12 +174,16 @@ func TestRefusalsNameHolds(t *testing.T) {
 			return frontend.Reply{Result: dems.Result{Code: code}, Sequence: 812, Agreeing: 2, Asked: 3}, nil
 		}}
 		h := newRESTTest(fake)
-		response, body := send(t, h, validCalls[operation])
+		call := validCalls[operation]
+		if operation == "removeEvent" {
+			call.target += "?bookings=refuse"
+		}
+		response, body := send(t, h, call)
 		if !strings.Contains(body, "hold") && !strings.Contains(body, "held") {
 			t.Errorf("%s: %d %s", code, response.StatusCode, body)
 		}
 
-		_, body = send(t, h, batchCall(`{"op":"removeEvent","eventID":"TORM100519","eventType":"seminar"}`))
+		_, body = send(t, h, batchCall(`{"op":"removeEvent","eventID":"TORM100519","eventType":"seminar","bookings":"refuse"}`))
 		if !strings.Contains(body, "hold") && !strings.Contains(body, "held") {
 			t.Errorf("%s in a batch: %s", code, body)
 		}
