@@ -3,6 +3,7 @@ package signin
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +25,11 @@ const (
 	// refundedMessages is how many lost messages in a row count towards no limit.
 	refundedMessages = 20 * classSize
 
+	// An address gets recipientBurst messages, and then one every recipientInterval. That is shorter than proofLifetime, so a
+	// recipient at the limit always has a message that still works.
+	recipientBurst    = 5
+	recipientInterval = 20 * time.Minute
+
 	// addressAccounts and mailboxAccounts are how many accounts may be created in a day. An address needs more than one
 	// only after an erasure. A class may use +tags of its teacher's mailbox.
 	addressAccounts = 3
@@ -36,14 +42,15 @@ const (
 // use that up to lock its owner out. For the same reason, a network's first requests pass the limits that it shares with
 // others; see reserve.
 type limits struct {
-	requests       *ratelimit.Limiter // for a message, by network
-	recipients     *ratelimit.Limiter // messages, by request.recipient
-	shares         *ratelimit.Limiter // messages, by site and by whether the address has an account
-	guesses        *ratelimit.Limiter // wrong codes, by site and address
-	networkGuesses *ratelimit.Limiter // wrong codes, by site
-	refunds        *ratelimit.Limiter // lost messages, all under one name
-	budget         int
-	reserve        reserve
+	requests        *ratelimit.Limiter // for a message, by network
+	recipients      *ratelimit.Limiter // messages, by request.recipient
+	addressRequests *ratelimit.Limiter // like recipients, but it counts all requests, by address; see noteRequestLocked
+	shares          *ratelimit.Limiter // messages, by site and by whether the address has an account
+	guesses         nestedLimiter      // wrong codes, by address
+	networkGuesses  nestedLimiter      // wrong codes
+	refunds         *ratelimit.Limiter // lost messages, all under one name
+	budget          int
+	reserve         reserve
 	mailboxLimits
 
 	mu        sync.Mutex
@@ -57,7 +64,7 @@ type limits struct {
 // allows everything.
 type mailboxLimits struct {
 	mailboxRequests  *ratelimit.Limiter // for a message, by network and aliasesOrOwner
-	mailboxGuesses   *ratelimit.Limiter // wrong codes, by site and aliasesOrOwner
+	mailboxGuesses   nestedLimiter      // wrong codes, by aliasesOrOwner
 	aliasShares      *ratelimit.Limiter // messages to aliases, by mailbox and by whether the address has an account
 	newAccounts      *ratelimit.Limiter // by address
 	newAliasAccounts *ratelimit.Limiter // those of aliases, by mailbox
@@ -67,20 +74,20 @@ func newLimits(config Config) *limits {
 	share := max(config.Budget/2, 2*classSize)
 	l := &limits{
 		// A crowd that fits into its network's share may arrive all at once.
-		requests: ratelimit.New(max(share, 3*classSize), time.Second),
-		// The interval is shorter than proofLifetime, so a recipient at the limit always has a message that still works.
-		recipients:     ratelimit.New(5, 20*time.Minute),
-		shares:         ratelimit.PerDay(share),
-		guesses:        ratelimit.New(10, time.Minute),
-		networkGuesses: ratelimit.New(5*classSize, time.Second),
-		refunds:        ratelimit.New(refundedMessages, 30*time.Second),
-		budget:         config.Budget,
-		reserve:        newReserve(config.Budget),
+		requests:        ratelimit.New(max(share, 3*classSize), time.Second),
+		recipients:      ratelimit.New(recipientBurst, recipientInterval),
+		addressRequests: ratelimit.New(recipientBurst, recipientInterval),
+		shares:          ratelimit.PerDay(share),
+		guesses:         newNestedLimiter(10, time.Minute),
+		networkGuesses:  newNestedLimiter(5*classSize, time.Second),
+		refunds:         ratelimit.New(refundedMessages, 30*time.Second),
+		budget:          config.Budget,
+		reserve:         newReserve(config.Budget),
 	}
 	if !config.NoAccountLimits {
 		l.mailboxLimits = mailboxLimits{
 			mailboxRequests:  ratelimit.New(2*classSize, 10*time.Second),
-			mailboxGuesses:   ratelimit.New(2*classSize, 10*time.Second),
+			mailboxGuesses:   newNestedLimiter(2*classSize, 10*time.Second),
 			aliasShares:      ratelimit.PerDay(aliasMessages),
 			newAccounts:      ratelimit.PerDay(addressAccounts),
 			newAliasAccounts: ratelimit.PerDay(mailboxAccounts),
@@ -104,11 +111,10 @@ func (l *limits) ofRequests(network netip.Prefix, address contact.Address) ratel
 
 // ofGuesses returns the limits on wrong codes.
 func (l *limits) ofGuesses(network netip.Prefix, address contact.Address) ratelimit.Allowances {
-	site := siteOf(network)
-	return ratelimit.Allowances{
-		l.guesses.For(nameOf(site, address.Canonical)), l.mailboxGuesses.For(nameOf(site, aliasesOrOwner(address))),
-		l.networkGuesses.For(site),
-	}
+	return slices.Concat(
+		l.guesses.of(network, address.Canonical), l.mailboxGuesses.of(network, aliasesOrOwner(address)),
+		l.networkGuesses.of(network, ""),
+	)
 }
 
 // audience says whose messages a share counts.
@@ -117,7 +123,7 @@ type audience uint8
 const (
 	newGuests   audience = iota // addresses without an account
 	knownGuests                 // addresses with one
-	anyGuests                   // all requests, whether or not a message is sent; see limits.noteRequest
+	anyGuests                   // all requests, whether or not a message is sent; see limits.noteRequestLocked
 )
 
 // aliasShare returns the share of address's mailbox. Its plain address has none; see aliasesOrOwner.
@@ -141,44 +147,75 @@ func (l *limits) hasBudgetLocked(spent int, isFirst bool) bool {
 	return spent < l.budget-l.reserve.size || isFirst && spent < l.budget
 }
 
-// noteRequest counts r, sets r.isFirst, and reports whether the budget or a share could prevent its message. It counts
-// every request as if it spent them, so its result is the same whichever addresses have an account.
-func (l *limits) noteRequest(r *request) (mayBeSpent bool) {
+// needsReserveLocked reports whether the budget or a share could prevent the message of r, unless r is a first request.
+func (l *limits) needsReserveLocked(r *request) bool {
+	site, mailbox := l.sharesOf(r, anyGuests)
+	return !l.hasBudgetLocked(l.requested, false) || !site.Allows() || !mailbox.Allows()
+}
+
+// forecast says what could prevent a message. It goes by all requests, as if each had caused one. So it is the same
+// whichever addresses have an account, and a response may depend on it.
+type forecast struct {
+	mayBeSpent bool // the budget or a share could prevent the message
+	isCertain  bool // no limit can prevent it
+}
+
+func (l *limits) forecastLocked(r *request) forecast {
+	mayBeSpent := l.needsReserveLocked(r) && !(l.reserve.of(r.network, true).Allow() && l.hasBudgetLocked(l.requested, true))
+	return forecast{mayBeSpent: mayBeSpent, isCertain: !mayBeSpent && l.addressRequests.Allows(r.Address.Canonical)}
+}
+
+// forecast returns the forecast for r, and counts nothing.
+func (l *limits) forecast(r *request) forecast {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
+	return l.forecastLocked(r)
+}
+
+// admit counts r, and reports whether its message may be sent. That is one step with the forecast, or a simultaneous
+// request could take a message that was certain.
+func (l *limits) admit(r *request) (_ forecast, maySend bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	expected := l.forecastLocked(r)
+	l.noteRequestLocked(r)
+	return expected, l.takeMessageLocked(r)
+}
+
+// noteRequestLocked counts r for the forecasts, whether or not it causes a message, and sets r.firsts.
+func (l *limits) noteRequestLocked(r *request) {
 	if now := time.Now(); !now.Before(l.renewal) { // the budget's day begins with its first request
 		l.requested = 0
 		l.spent = 0
 		l.renewal = now.Add(day)
 	}
-	r.isFirst = l.reserve.of(r.network).Take(1) == 0
-	fitsBudget := l.hasBudgetLocked(l.requested, r.isFirst)
-	if fitsBudget { // otherwise, a stranger's futile requests would cause warnings for the reserve, too
+	if firsts := l.reserve.of(r.network, l.needsReserveLocked(r)); firsts.Take(1) == 0 {
+		r.firsts = firsts
+	}
+	if l.hasBudgetLocked(l.requested, r.isFirst()) { // otherwise, a stranger's futile requests would cause warnings for the reserve, too
 		l.requested++
 	}
 
 	site, mailbox := l.sharesOf(r, anyGuests)
-	fitsSite := site.Drain()
-	fitsMailbox := mailbox.Drain()
-	return !fitsBudget || !r.isFirst && !(fitsSite && fitsMailbox)
+	site.Drain()
+	mailbox.Drain()
+	l.addressRequests.Drain(r.Address.Canonical)
 }
 
-// takeMessage counts a message, and reports whether it may be sent. One that isn't sent counts towards no limit.
-func (l *limits) takeMessage(r *request) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-
-	if r.audience() == newGuests && !l.hasBudgetLocked(l.spent, r.isFirst) {
+// takeMessageLocked counts a message, and reports whether it may be sent. One that isn't sent counts towards no limit.
+func (l *limits) takeMessageLocked(r *request) bool {
+	if r.audience() == newGuests && !l.hasBudgetLocked(l.spent, r.isFirst()) {
 		return false
 	}
 	// Even a first request obeys the recipient's limit, because a recipient at that limit has a message that works.
 	recipient := l.recipients.For(r.recipient())
 	site, mailbox := l.sharesOf(r, r.audience())
 	switch {
-	case !recipient.Allows(), !r.isFirst && !mailbox.Allows():
+	case !recipient.Allows(), !r.isFirst() && !mailbox.Allows():
 		return false
-	case !r.isFirst && !site.Allows():
+	case !r.isFirst() && !site.Allows():
 		l.crowdedAt = time.Now()
 		return false
 	}
@@ -192,13 +229,18 @@ func (l *limits) takeMessage(r *request) bool {
 	return true
 }
 
-// refundMessage undoes takeMessage for a message that was lost. Otherwise, the retries during an outage would spend the
+// refundMessage undoes takeMessageLocked for a message that was lost. Otherwise, the retries during an outage would spend the
 // budget, and keep new guests out for a day after it.
 func (l *limits) refundMessage(r *request) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	l.recipients.Refund(r.recipient())
+	// A delivery test is sent with or without an account, so undoing noteRequestLocked reveals none.
+	isDeliveryTest := r.isExpected != nil
+	if isDeliveryTest {
+		l.addressRequests.Refund(r.Address.Canonical)
+	}
 	if !l.refunds.Take("") { // endless attempts with a refused address would take all of --mail-rate
 		return
 	}
@@ -210,24 +252,11 @@ func (l *limits) refundMessage(r *request) {
 	if r.audience() == newGuests {
 		l.spent = max(l.spent-1, 0)
 	}
-	if r.isExpected != nil { // a delivery test is sent with or without an account, so undoing noteRequest reveals none
+	if isDeliveryTest {
 		refundShares(anyGuests)
 		l.requested = max(l.requested-1, 0)
-		if r.isFirst {
-			l.reserve.of(r.network).Refund(1)
-		}
+		r.firsts.Refund(1)
 	}
-}
-
-// isImpartial reports whether the message of r may be sent, whether or not its address has an account. Like noteRequest,
-// it goes by all requests, because a response depends on it.
-func (l *limits) isImpartial(r *request) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-
-	isFirst := l.reserve.of(r.network).Allow()
-	site, mailbox := l.sharesOf(r, anyGuests)
-	return l.hasBudgetLocked(l.requested, isFirst) && (isFirst || site.Allows() && mailbox.Allows())
 }
 
 // createAccount calls create, unless address or its mailbox has had too many new accounts.

@@ -127,6 +127,9 @@ func TestWhileMailFails(t *testing.T) {
 	})
 }
 
+// subnet returns one of the 65,536 networks of an IPv6 site. Each 256 of them are a /56.
+func subnet(n int) netip.Prefix { return netip.MustParsePrefix(fmt.Sprintf("2001:db8:1:%x::/64", n)) }
+
 func TestOneStrangerLocksNobodyOut(t *testing.T) {
 	numbered := func(format string) func(int) string { return func(n int) string { return fmt.Sprintf(format, n) } }
 	dotted := func(n int) string { // the bits of n say which letters have a dot
@@ -137,9 +140,10 @@ func TestOneStrangerLocksNobodyOut(t *testing.T) {
 		return local.String() + "e@gmail.com"
 	}
 	twoNetworks := func(n int) netip.Prefix { return networkNumber(n % 2) }
-	oneSite := func(n int) netip.Prefix { return netip.MustParsePrefix(fmt.Sprintf("2001:db8:1:%x::/64", n*37)) }
-	oneHousehold := func(n int) netip.Prefix { return netip.MustParsePrefix(fmt.Sprintf("2001:db8:1:%x::/64", n%256)) }
-	const unreserved = DefaultBudget * 3 / 4
+	oneSite := func(n int) netip.Prefix { return subnet(n * 37) }
+	oneHousehold := func(n int) netip.Prefix { return subnet(n % 256) }
+	sevenPhones := func(n int) netip.Prefix { return subnet(n % 7) }
+	const unreserved, share = DefaultBudget * 3 / 4, DefaultBudget / 2
 
 	for name, c := range map[string]struct {
 		budget   int
@@ -153,11 +157,11 @@ func TestOneStrangerLocksNobodyOut(t *testing.T) {
 		"a small budget": {20, numbered("%d@example.org"), twoNetworks, 15, "ann@example.org", home},
 		"her tags":       {DefaultBudget, numbered("ann+%d@example.org"), twoNetworks, aliasMessages, "ann+shop@example.org", home},
 		"her dots":       {DefaultBudget, dotted, twoNetworks, aliasMessages, "annabellel.e.e@gmail.com", home},
-		"an IPv6 site":   {DefaultBudget, numbered("%d@example.org"), oneSite, DefaultBudget / 2, "ann@example.org", home},
+		"an IPv6 site":   {DefaultBudget, numbered("%d@example.org"), oneSite, share + 12*maxFirstRequests, "ann@example.org", home},
 		"her IPv6 neighbour": {
-			DefaultBudget, numbered("%d@example.org"), oneHousehold, DefaultBudget / 2,
-			"ann@example.org", netip.MustParsePrefix("2001:db8:1:100::/64"),
+			DefaultBudget, numbered("%d@example.org"), oneHousehold, share + 8*maxFirstRequests, "ann@example.org", subnet(256),
 		},
+		"phones of her carrier": {DefaultBudget, numbered("%d@example.org"), sevenPhones, share, "ann@example.org", subnet(7)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(s *site, _ frontEnd) {
@@ -178,14 +182,71 @@ func TestOneStrangerLocksNobodyOut(t *testing.T) {
 	}
 }
 
-func TestGuessesOfAnIPv6SiteAreCountedTogether(t *testing.T) {
+func TestCarriersGuestsGetMessagesAfterOtherGuestsAndAStranger(t *testing.T) {
 	run(t, func(s *site, f frontEnd) {
-		guess := func(subnet int) error {
-			return s.check(f, s.address("ann@example.org"), "0", netip.MustParsePrefix(fmt.Sprintf("2001:db8:1:%x00::/64", subnet)))
+		for n := range classSize {
+			s.request(f, fmt.Sprint("early", n, "@example.org"), subnet(n*256))
 		}
-		for subnet := range 10 {
-			s.expect("a guess", guess(subnet), dems.InvalidSignInCode)
+		for n := range DefaultBudget {
+			s.must(s.ask(f, fmt.Sprint(n, "@example.org"), subnet(1+n%2)))
 		}
-		s.expect("one more", guess(10), dems.RateLimited)
+		for phone := 3; phone < 10; phone++ { // their first requests need the reserve
+			for n := range 2 * maxFirstRequests {
+				s.request(f, fmt.Sprint(phone, "-", n, "@example.org"), subnet(phone))
+			}
+		}
+		if s.request(f, "ann@example.org", subnet(10)) == nil {
+			t.Error("Ann gets no message")
+		}
+	})
+}
+
+func TestIPv6SiteLeavesSomeOfTheReserveAllDay(t *testing.T) {
+	for _, budget := range []int{20, 100, DefaultBudget} {
+		run(t, func(s *site, _ frontEnd) {
+			f := s.startFrontEndWith(s, func(config *Config) { config.Budget = budget })
+			for n := range budget {
+				s.request(f, fmt.Sprint("early", n, "@example.org"), networkNumber(n%2))
+			}
+			for n := range 1000 {
+				s.request(f, fmt.Sprint(n, "@example.org"), subnet(n*37))
+				time.Sleep(day / 1001)
+			}
+			if s.request(f, "ann@example.org", home) == nil {
+				t.Errorf("with a budget of %d, Ann gets no message", budget)
+			}
+		})
+	}
+}
+
+func TestWrongCodesOfOnePhoneStopNoOther(t *testing.T) {
+	for name, guessed := range map[string]func(n int) string{
+		"her address":     func(int) string { return "ann+shop@example.org" },
+		"her mailbox":     func(n int) string { return fmt.Sprint("ann+", n, "@example.org") },
+		"other addresses": func(n int) string { return fmt.Sprint(n, "@example.org") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(s *site, f frontEnd) {
+				ann := s.address("ann+shop@example.org")
+				sent := s.request(f, ann.Typed, subnet(2))
+				var last error
+				for n := range 6 * classSize {
+					last = s.check(f, s.address(guessed(n)), "0", subnet(1))
+				}
+				s.expect("the last guess", last, dems.RateLimited)
+				s.expect("Ann's code", s.check(f, ann, sent.SignInCode, subnet(2)), dems.OK)
+			})
+		})
+	}
+}
+
+func TestGuessesOfAnIPv6SiteAreLimited(t *testing.T) {
+	run(t, func(s *site, f frontEnd) {
+		guess := func(n int) error { return s.check(f, s.address("ann@example.org"), "0", subnet(n*256)) }
+		const allowed = 12 * 10 // as many as twelve networks have
+		for n := range allowed {
+			s.expect("a guess", guess(n), dems.InvalidSignInCode)
+		}
+		s.expect("one more", guess(allowed), dems.RateLimited)
 	})
 }

@@ -185,8 +185,7 @@ func TestMillionAddressesNeedNoMemoryAndLockNobodyOut(t *testing.T) {
 		for n := range 1_000_000 {
 			r := &request{Visit: Visit{Address: contact.Address{Canonical: fmt.Sprint(n, "+x@example.org")}}, network: networkNumber(n)}
 			f.limits.ofRequests(r.network, r.Address).Take(1)
-			f.limits.noteRequest(r)
-			f.limits.takeMessage(r)
+			f.limits.admit(r)
 			f.limits.ofGuesses(r.network, r.Address).Take(1)
 			s.must(f.limits.createAccount(r.Address, func() error { return nil }))
 		}

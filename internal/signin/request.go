@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/internal/mail"
 	"dems/internal/mail/message"
+	"dems/internal/program/ratelimit"
 )
 
 // deliveryTestTimeout is how long a delivery test waits for the mail server.
@@ -19,13 +20,15 @@ var errTooManyRequests = dems.Errorf(dems.RateLimited, "Too many sign-ins were r
 type request struct {
 	Visit
 	network    netip.Prefix
-	isFirst    bool // see reserve
+	firsts     ratelimit.Allowances // what it has taken as a first request, or nil; see reserve
 	hasAccount bool
 	epoch      epoch
 	retries    int       // so far, without those after throttling
 	retryUntil time.Time // zero if the message must not be retried
 	isExpected chan bool // set only for a delivery test; receives whether the guest can expect the message
 }
+
+func (r *request) isFirst() bool { return r.firsts != nil }
 
 func (r *request) audience() audience {
 	if r.hasAccount {
@@ -59,9 +62,8 @@ func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix
 	health := s.config.Mailer.Health()
 	isOutage := !health.Since.IsZero()
 	isInDoubt := isOutage || s.config.Mailer.Refusals() != mail.Refusals{} || s.sender.isInDoubt.Load()
-	// A delivery test shows whether a message is sent, so that must not depend on the account.
-	isDeliveryTest := isInDoubt && s.limits.isImpartial(r)
-	mayBeOneAddress := isDeliveryTest && health.Cause.Stage == mail.StageRecipient
+	// A failure that may concern one address pauses only the requests that can't be delivery tests.
+	mayBeOneAddress := health.Cause.Stage == mail.StageRecipient && s.limits.forecast(r).isCertain
 	switch {
 	case s.config.Keys.current() == nil, health.Failing && !mayBeOneAddress:
 		return Receipt{}, errPaused
@@ -75,10 +77,13 @@ func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix
 	}
 	r.hasAccount = len(state.Contacts) > 0
 	r.epoch = state.epoch()
-	receipt := Receipt{MayNotArrive: s.limits.noteRequest(r)}
-	if !s.limits.takeMessage(r) {
+	expected, maySend := s.limits.admit(r)
+	receipt := Receipt{MayNotArrive: expected.mayBeSpent}
+	if !maySend {
 		return receipt, nil
 	}
+	// A delivery test shows whether a message is sent, so that must not depend on the account.
+	isDeliveryTest := isInDoubt && expected.isCertain
 	// During an outage, the guest is told of a failure instead, and asks again herself.
 	if !isOutage || !isDeliveryTest {
 		r.retryUntil = time.Now().Add(retryPeriod)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -113,8 +115,7 @@ func TestSpentBudgetAndQuotaRevealNoAccount(t *testing.T) {
 		s.register(f, "known@example.org")
 		for n := range DefaultBudget {
 			r := &request{Visit: Visit{Address: s.address(fmt.Sprint(n, "@example.org"))}, network: networkNumber(n)}
-			f.limits.noteRequest(r)
-			f.limits.takeMessage(r)
+			f.limits.admit(r)
 		}
 		for range 2 {
 			s.expectResponse(f, "known@example.org", dems.OK)
@@ -123,11 +124,54 @@ func TestSpentBudgetAndQuotaRevealNoAccount(t *testing.T) {
 	})
 }
 
+// Once the budget is spent, only an address with an account gets messages, and so only such an address reaches its limit.
+func TestRecipientsLimitRevealsNoAccount(t *testing.T) {
+	for name, c := range map[string]struct{ earlier, simultaneous int }{
+		"at the limit":                   {earlier: recipientBurst, simultaneous: 1},
+		"two requests for the last turn": {earlier: recipientBurst - 1, simultaneous: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			responses := func(hasAccount bool) (codes []dems.Code) {
+				run(t, func(s *site, _ frontEnd) {
+					var reply atomic.Pointer[mail.Result]
+					reply.Store(&delivered)
+					f := s.startSendingTo(func(string) mail.Result { return *reply.Load() })
+					if hasAccount {
+						s.register(f, "ann@example.org")
+					}
+					for n := range DefaultBudget {
+						s.must(s.ask(f, fmt.Sprint(n, "@example.org"), networkNumber(n%2)))
+					}
+					for range c.earlier {
+						s.must(s.ask(f, "ann@example.org", networkNumber(0)))
+					}
+					synctest.Wait()
+					reply.Store(&overQuota)
+					s.expectResponse(f, "first@example.org", dems.OK) // from now on, mail is in doubt
+
+					s.locked(func() { s.readTakes = time.Millisecond })
+					codes = make([]dems.Code, c.simultaneous)
+					var requests sync.WaitGroup
+					for i := range codes {
+						requests.Go(func() { codes[i] = dems.CodeOf(s.ask(f, "ann@example.org", school)) })
+					}
+					requests.Wait()
+				})
+				slices.Sort(codes)
+				return codes
+			}
+			if with, without := responses(true), responses(false); !slices.Equal(with, without) {
+				t.Errorf("the responses are %v with an account, and %v without", with, without)
+			}
+		})
+	}
+}
+
 func TestEndlessRefusalsSpendTheNetworksShare(t *testing.T) {
 	run(t, func(s *site, f frontEnd) {
-		r := &request{Visit: Visit{Address: s.address("bad@example.org")}, network: home}
 		for range refundedMessages + DefaultBudget {
-			if f.limits.takeMessage(r) {
+			r := &request{Visit: Visit{Address: s.address("bad@example.org")}, network: home}
+			if _, maySend := f.limits.admit(r); maySend {
 				f.limits.refundMessage(r)
 			}
 		}

@@ -38,16 +38,17 @@ type site struct {
 	dir string
 	log bytes.Buffer
 
-	mu       sync.Mutex
-	id       cluster.ID
-	contacts map[dems.UserID]cluster.Contact
-	cutoffs  map[string]cluster.ProofCutoff // by address; nil at a level that has none
-	index    uint64
-	reads    int
-	isDown   bool
-	health   mail.Health
-	outcome  mail.Outcome
-	sent     []*message.Message
+	mu        sync.Mutex
+	id        cluster.ID
+	contacts  map[dems.UserID]cluster.Contact
+	cutoffs   map[string]cluster.ProofCutoff // by address; nil at a level that has none
+	index     uint64
+	reads     int
+	readTakes time.Duration
+	isDown    bool
+	health    mail.Health
+	outcome   mail.Outcome
+	sent      []*message.Message
 }
 
 type frontEnd struct {
@@ -172,6 +173,10 @@ func (s *site) ClusterID() (id cluster.ID, isKnown bool) {
 }
 
 func (s *site) FindContacts(_ context.Context, search cluster.ContactSearch) (found cluster.FoundContacts, _ error) {
+	var pause time.Duration
+	s.locked(func() { pause = s.readTakes })
+	time.Sleep(pause)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reads++
