@@ -50,7 +50,6 @@ type execution struct {
 func (m *Machine) execute(b *cluster.Batch, entry cluster.Digest, applied *Applied) {
 	commands := b.Commands
 	applied.Commands = len(commands)
-	clockBefore := m.clock
 
 	x := execution{results: cluster.NewWriter(m.buffers.results[:0]), fact: new(cluster.Fact), independent: b.Independent}
 	count := uint64(len(commands))
@@ -71,7 +70,6 @@ func (m *Machine) execute(b *cluster.Batch, entry cluster.Digest, applied *Appli
 
 	m.begin(0, 0)
 	m.expireKeys()
-	m.expireCutoffs(clockBefore)
 	x.results.Fixed(entry[:])
 
 	// The session keeps the results. A buffer of ordinary size is reused, so they are copied out of it. A larger one is

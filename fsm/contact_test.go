@@ -305,30 +305,45 @@ func TestContactsAgainstModel(t *testing.T) {
 	for seed := range uint64(5) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := maxLevelScenario(t)
-			model := contactModel{}
+			model, cutoffs := contactModel{}, cutoffModel{}
 			random := rand.New(rand.NewPCG(seed, 0))
 			for range 150 {
 				s.now = s.now.Add(time.Second)
+				if random.IntN(30) == 0 { // the next batch sweeps all cutoffs
+					s.idle(10)
+					s.now = s.now.Add(2 * time.Hour)
+					clear(cutoffs)
+				}
 				var commands []dems.Command
 				var want []dems.Code
 				for position := range 1 + random.Uint64N(4) {
-					command, change := model.randomCommand(random)
-					command.Time = s.now
-					// A contact's revision is made of the entry's index and the command's position in it.
-					code := model.apply(command, change, (s.index+1)*cluster.MaxStreamCommands+position)
+					var command dems.Command
+					var code dems.Code
+					if random.IntN(4) == 0 {
+						command, code = cutoffs.spendRandomly(random, model, s.now)
+					} else {
+						var change cluster.ContactChange
+						command, change = model.randomCommand(random)
+						command.Time = s.now
+						former := model[command.Customer.Name]
+						// A contact's revision is made of the entry's index and the command's position in it.
+						code = model.apply(command, change, (s.index+1)*cluster.MaxStreamCommands+position)
+						cutoffs.noteChange(former, model[command.Customer.Name], s.now)
+					}
 					commands, want = append(commands, command), append(want, code)
 					happened[command.Op.String()+" "+code.String()]++
 				}
 
 				s.wantText(s.doAndCompareCopies(commands), fmt.Sprint(want))
 				s.compareContacts(model)
+				s.wantCutoff(cutoffs[sharedAddress])
 				if random.IntN(10) == 0 {
 					s.restart()
 				}
 			}
 		})
 	}
-	if want := 4 * 3; len(happened) != want { // each operation can succeed, and fail in two ways
+	if want := 4*3 + 2; len(happened) != want { // each operation can succeed, and fail in two ways; spendProofs in one
 		t.Errorf("%d kinds of result happened, want %d: %v", len(happened), want, happened)
 	}
 }

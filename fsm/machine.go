@@ -220,6 +220,7 @@ func (m *Machine) beginEntry(index uint64, entry *cluster.Entry, applied *Applie
 		before := m.now
 		m.confirm(entry.Time)
 		m.openSales(before, applied)
+		m.sweepCutoffs(before)
 	}
 }
 

@@ -29,7 +29,9 @@ type storedCutoff struct {
 	cluster.ProofCutoff
 	name  string // see cutoffName
 	index uint64 // of the entry that stored it
-	clock uint64 // state.clock at that time
+	// storedBy is a confirmed time by which it was stored, or 0 until the next sweep. The entry itself may have no stamp, and
+	// the clock of a command's front end may be far behind.
+	storedBy uint64
 }
 
 // cutoffTable has the cutoffs by name.
@@ -56,7 +58,7 @@ func (t *cutoffTable) copy() cutoffTable { return cutoffTable{*t.Copy()} }
 func storedCutoffFields(c *cluster.Codec, stored *storedCutoff) {
 	cluster.Text(c, &stored.name, cutoffNameBytes)
 	cluster.ProofCutoffFields(c, &stored.ProofCutoff)
-	c.Uints(&stored.index, &stored.clock)
+	c.Uints(&stored.index, &stored.storedBy)
 }
 
 func (c *storedCutoff) hash() hash { return hashFields(proofCutoffSeed, c, storedCutoffFields) }
@@ -117,24 +119,41 @@ func (m *Machine) cutOffLostAddress(former *contact, now time.Time) {
 }
 
 func (m *Machine) setCutoff(address string, cutoff cluster.ProofCutoff) {
-	added := &storedCutoff{ProofCutoff: cutoff, name: cutoffName(address), index: m.index, clock: m.clock}
+	m.storeCutoff(&storedCutoff{ProofCutoff: cutoff, name: cutoffName(address), index: m.index})
+}
+
+func (m *Machine) storeCutoff(added *storedCutoff) {
 	if replaced, found := m.cutoffs.Set(added.name, added); found {
 		m.common.remove(replaced.hash())
 	}
 	m.common.add(added.hash())
 }
 
-// expireCutoffs forgets the old cutoffs if the clock has entered another cutoffSweepInterval since it was at clockBefore.
-func (m *Machine) expireCutoffs(clockBefore uint64) {
-	if m.clock/cutoffSweepInterval == clockBefore/cutoffSweepInterval {
+// sweepsCutoffs reports whether a step of the confirmed time causes a sweep. The leader then proposes a time entry (see
+// IsOutdated). Otherwise, a quiet cluster would keep the name of an erased address, which can confirm a guess.
+func (m *Machine) sweepsCutoffs(from, to confirmedTime) bool {
+	return m.cutoffs.Len() > 0 && from.atLeast/cutoffSweepInterval != to.atLeast/cutoffSweepInterval
+}
+
+// sweepCutoffs dates the new cutoffs and forgets the old ones, if that is due. before is the previous confirmed time.
+func (m *Machine) sweepCutoffs(before confirmedTime) {
+	if !m.sweepsCutoffs(before, m.now) {
 		return
 	}
 
-	var expired []*storedCutoff
+	var undated, expired []*storedCutoff
 	for _, stored := range m.cutoffs.Scan {
-		if stored.clock+cutoffLifetime < m.clock {
+		switch {
+		case stored.storedBy == 0, stored.storedBy > m.now.atMost: // the latter: clocks that were ahead have been corrected
+			undated = append(undated, stored)
+		case stored.storedBy+cutoffLifetime < m.now.atLeast:
 			expired = append(expired, stored)
 		}
+	}
+	for _, stored := range undated {
+		dated := *stored
+		dated.storedBy = m.now.atMost
+		m.storeCutoff(&dated)
 	}
 	if len(expired) == 0 {
 		return

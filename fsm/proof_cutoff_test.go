@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -26,6 +27,43 @@ func (s scenario) wantCutoff(want cluster.ProofCutoff) {
 	if found, err := cluster.DecodeFoundContacts(answer.Result); err != nil || found.Cutoff != want {
 		s.t.Errorf("got the cutoff %+v, %v, want %+v", found.Cutoff, err, want)
 	}
+}
+
+// cutoffModel adds the cutoffs to a contactModel, by address. It knows no revocations.
+type cutoffModel map[string]cluster.ProofCutoff
+
+// noteChange follows a command that has turned the contact former into current. Either may be zero.
+func (m cutoffModel) noteChange(former, current cluster.Contact, now time.Time) {
+	if former.SignIn && former.Address != current.Address {
+		m[former.Address] = cluster.ProofCutoff{At: max(milliseconds(now), m[former.Address].At+1)}
+	}
+}
+
+// spendRandomly applies a spendProofs, and returns it with its result. Its front end may have read an older state.
+func (m cutoffModel) spendRandomly(random *rand.Rand, contacts contactModel, now time.Time) (dems.Command, dems.Code) {
+	id := modelledCustomers[random.IntN(len(modelledCustomers))]
+	account, customer := contacts[id], user("TORC:"+id)
+	current := m[account.Address]
+	use := cluster.ProofUse{
+		Previous:     []uint64{current.At, current.At, current.Previous, 1}[random.IntN(4)],
+		AddressIndex: account.AddressIndex,
+	}
+	use.At = max(milliseconds(now), use.Previous+1)
+	if random.IntN(8) == 0 {
+		use.AddressIndex++
+	}
+	payload := cluster.Append(nil, &use, cluster.ProofUseFields)
+	command := dems.Command{Op: dems.SpendProofs, Time: now, Customer: customer, Payload: &payload}
+
+	isUnspent := current.At == 0 || use.Previous == current.At
+	isRetry := use.Previous == current.Previous && customer == current.Customer
+	if !account.SignIn || use.AddressIndex != account.AddressIndex || !isUnspent && !isRetry {
+		return command, dems.PreconditionFailed
+	}
+	if isUnspent {
+		m[account.Address] = cluster.ProofCutoff{At: use.At, Previous: use.Previous, Customer: customer}
+	}
+	return command, dems.OK
 }
 
 func TestProofsAreSpentForOneAccount(t *testing.T) {
@@ -84,25 +122,51 @@ func TestLosingAnAddressEndsItsProofs(t *testing.T) {
 	}
 }
 
-func TestCutoffHasNoAddressAndExpires(t *testing.T) {
-	s := maxLevelScenario(t)
-	s.ok(putAccount("ann", sharedAddress), erasure("ann"))
-	cutoff := cluster.ProofCutoff{At: milliseconds(s.now)}
-	if bytes.Contains(snapshotBytes(t, s.machine.Snapshot()), []byte(sharedAddress)) {
-		t.Error("the snapshot has the erased address")
+// idle lets minutes pass without a command. Like the leader, it adds a time entry whenever the state asks for one.
+func (s scenario) idle(minutes int) (entries int) {
+	for range minutes {
+		s.now = s.now.Add(time.Minute)
+		if s.machine.IsOutdated(s.stamp()) {
+			s.tick(0)
+			entries++
+		}
 	}
+	return entries
+}
 
-	writeAfter := func(pause time.Duration) {
-		s.now = s.now.Add(pause)
-		command := putName("bob", "Bob")
-		command.Time = s.now
-		s.doAndCompareCopies([]dems.Command{command})
+func TestCutoffHasNoAddressAndExpiresOnAQuietCluster(t *testing.T) {
+	for name, c := range map[string]struct{ frontEndBehind, nodesSetBack time.Duration }{
+		"correct clocks":             {},
+		"a front end that is behind": {frontEndBehind: 24 * time.Hour},
+		"nodes that were ahead":      {nodesSetBack: 24 * time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := maxLevelScenario(t)
+			put, erase := putAccount("ann", sharedAddress), erasure("ann")
+			put.Time = s.now.Add(-c.frontEndBehind)
+			erase.Time = put.Time
+			s.stamped = false
+			s.ok(put, erase)
+			s.stamped = true
+			if bytes.Contains(snapshotBytes(t, s.machine.Snapshot()), []byte(sharedAddress)) {
+				t.Error("the snapshot has the erased address")
+			}
+
+			s.idle(30)
+			s.restart()
+			s.now = s.now.Add(-c.nodesSetBack)
+			s.idle(30)
+			s.wantCutoff(cluster.ProofCutoff{At: milliseconds(erase.Time)})
+			s.idle(50)
+			if bytes.Contains(snapshotBytes(t, s.machine.Snapshot()), []byte(cutoffName(sharedAddress))) {
+				t.Error("the snapshot still has the hash of the erased address")
+			}
+			if entries := s.idle(60); entries != 0 {
+				t.Errorf("the state has asked for %d more time entries, want none", entries)
+			}
+			s.restart()
+		})
 	}
-	writeAfter(time.Hour)
-	s.wantCutoff(cutoff)
-	writeAfter(10 * time.Minute)
-	s.wantCutoff(cluster.ProofCutoff{})
-	s.restart()
 }
 
 func TestLevel10HasNoCutoffs(t *testing.T) {

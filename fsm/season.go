@@ -88,15 +88,18 @@ func (m *Machine) resumedWaitlists(before confirmedTime) (events []*event) {
 }
 
 // IsOutdated reports whether a TimeEntry with the stamp now is needed although nothing is due. It is needed if
-// firstDayNotOver would change, if closeAtEnd would close an event's sales, if the clocks were set back, or if waiting
-// lists may be paused until the next confirmed time (see awaitsTime). So an idle cluster has one such entry a day, and
-// with closeAtEnd one for each moment at which events end.
+// firstDayNotOver would change, if closeAtEnd would close an event's sales, if the clocks were set back, if waiting
+// lists may be paused until the next confirmed time (see awaitsTime), or to sweep the cutoffs of sign-in proofs. So an idle
+// cluster has one such entry a day, a few after a sign-in, and with closeAtEnd one for each moment at which events end.
 func (m *Machine) IsOutdated(now cluster.Time) bool {
+	next := m.now.after(now)
+	if m.sweepsCutoffs(m.now, next) {
+		return true
+	}
 	if !feature.Has(m.Level(), feature.Seasons) || m.events.Len() == 0 {
 		return false
 	}
 
-	next := m.now.after(now)
 	isOtherDay := next.firstDayNotOver() != m.now.firstDayNotOver()
 	listsAwaitTime := m.timers.lists > 0 && m.awaitsTime(m.now)
 	return isOtherDay || next.atLeast < m.now.atLeast || listsAwaitTime || m.anyClosesBetween(m.now, next)
