@@ -135,7 +135,13 @@ func TestRecipientsLimitRevealsNoAccount(t *testing.T) {
 				run(t, func(s *site, _ frontEnd) {
 					var reply atomic.Pointer[mail.Result]
 					reply.Store(&delivered)
-					f := s.startSendingTo(func(string) mail.Result { return *reply.Load() })
+					f := s.startSendingTo(func(to string) mail.Result {
+						result := *reply.Load()
+						if result == overQuota && to == "ann@example.org" { // a lost message would return its turn
+							wait.For(s.t.Context(), time.Second)
+						}
+						return result
+					})
 					if hasAccount {
 						s.register(f, "ann@example.org")
 					}
