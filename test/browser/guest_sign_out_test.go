@@ -61,6 +61,16 @@ func (s guestSite) newLink(address string) string {
 	return link
 }
 
+// withoutDryRuns responds to a dry run as a front end of 0.12.0 does.
+const withoutDryRuns = `window.fetch = ((send) => async (address, request) => {
+  if (!String(request?.body).includes('"dryRun"')) {
+    return send(address, request);
+  }
+  window.hasRejectedDryRun = true;
+  const headers = {'Content-Type': 'application/problem+json'};
+  return new Response('{"status":400,"code":"malformed_request"}', {status: 400, headers});
+})(fetch)`
+
 func TestSignOutEndsLinks(t *testing.T) {
 	t.Parallel()
 	s := startGuestSite(t)
@@ -138,6 +148,33 @@ func TestSignOutEndsLinks(t *testing.T) {
 
 		w.signOutAsGuest()
 		w.waitUntil(`!JSON.stringify(localStorage).includes('Bearer')`)
+	})
+
+	// Chromium discards a cached page when the sign-out is broadcast to it, so the test plays a browser that doesn't.
+	t.Run("page that Back revives", func(t *testing.T) {
+		s := s.in(t)
+		const revive = `dispatchEvent(new PageTransitionEvent('pageshow', {persisted: true}))`
+		w := s.openPhone(s.url + "/#who")
+		s.register(w, "fay@example.org", "Fay Roy")
+		w.runScript(revive) // she is still signed in
+		w.clickOn(accountLink)
+		w.has(1, "[data-do=askToErase]")
+
+		w.runScript(`sessionStorage.clear(), ` + revive) // she has signed out on a later page
+		w.has(1, "#email")
+		w.waitUntil(`!/Bearer|fay@|Fay Roy/.test(JSON.stringify([localStorage, sessionStorage, document.body.innerHTML]))`)
+	})
+
+	t.Run("link during a rolling upgrade", func(t *testing.T) {
+		s := s.in(t)
+		s.manage(http.MethodPut, "/v1/customers/TORC:gil/contact", `{"name":"Gil Roy","email":"gil@example.org","signIn":true}`)
+		w := s.openPhone(s.url + "/#who")
+		w.addScript(withoutDryRuns)
+		w.reopen(s.newLink("gil@example.org"))
+		w.has(1, "[data-submit=acceptLink]") // the token in the response doesn't replace her consent
+		w.waitUntil(`window.hasRejectedDryRun === true`)
+		w.click("Continue")
+		w.showsIn(accountLink, "Gil Roy")
 	})
 
 	t.Run("domain that a browser would rewrite", func(t *testing.T) {

@@ -22,7 +22,7 @@ const sharedIntentKey = `${intentKey} ${location.pathname}`;
 
 /**
  * @typedef {object} Granted The response with a token.
- * @property {string} token missing after a dry run
+ * @property {string} token may be missing until the guest has confirmed a link
  * @property {string} customerID
  * @property {string} email
  * @property {string} [name]
@@ -173,7 +173,12 @@ export class SignIn {
     }
 
     const dryRun = this.#step === 'link' || undefined;
-    const granted = await this.sender.send('POST', '/v1/account-tokens', {...this.#proof, ...choice, dryRun});
+    const body = {...this.#proof, ...choice};
+    let granted = await this.sender.send('POST', '/v1/account-tokens', {...body, dryRun});
+    if (dryRun && this.sender.failure?.code === 'malformed_request') {
+      // During an upgrade, a front end of 0.12.0 may respond. It has no dry runs, and at its level no link is spent.
+      granted = await this.sender.send('POST', '/v1/account-tokens', body);
+    }
     if (this.#step === 'address') {
       return; // another tab has signed out meanwhile
     }
