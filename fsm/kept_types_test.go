@@ -258,6 +258,7 @@ func TestKeptTypesAgainstModel(t *testing.T) {
 		for round := range 40 {
 			if round == 3 {
 				c.applyRaise(cluster.Level11)
+				c.closeCustomWhenOver(false) // the events are in 2019
 			}
 			c.steps(1)
 			for range 15 {
