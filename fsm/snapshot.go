@@ -108,7 +108,9 @@ const (
 	contactBlock
 	outboxSummaryBlock
 	outboxRecordBlock
-	proofCutoffBlock // of level 11
+
+	proofCutoffBlock // this and the following are of level 11
+	unsentOfferBlock
 	blockKindCount
 )
 
@@ -178,4 +180,5 @@ func writeBlocks(out *snapshotWriter, m *state) {
 	out.writeContacts(&m.contacts)
 	out.writeOutbox(&m.outbox)
 	out.writeCutoffs(&m.cutoffs)
+	out.writeUnsentOffers(&m.outbox)
 }

@@ -243,6 +243,7 @@ func (m *Machine) seatParty(e *event, number uint64) dems.SeatEffect {
 	offer := m.newHold(w.seat(), seats, m.inSeconds(e.offerSeconds()))
 	offer.offer = true
 	m.hold(e, offer, places)
+	m.noteNewOffer(e, offer)
 	m.setTypes(offer.group(e), types)
 	effect.Outcome, effect.Expires = dems.Held, instant(offer.expires)
 	effect.Places, effect.Split = m.shownPlaces(e, places)

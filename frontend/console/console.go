@@ -9,7 +9,8 @@
 // console.js, who.js (signing in) and link.js (sign-in links) form the frame around the views. console.js creates a
 // Session and its views for each user. It loads staff.js, and with it the directories manager, door and operator, only
 // when they are needed. loadaccount.js does the same with account.js, which has the forms for guests who sign in by
-// email, and calendar files. languages.js chooses the language. visitor.css, staff.css and element.css list the style sheets.
+// email, and calendar files. languages.js chooses the language, and address.js repairs damaged links. visitor.css,
+// staff.css and element.css list the style sheets.
 //
 // # Conventions
 //
@@ -21,6 +22,7 @@
 //   - Every text that a guest can see comes from a catalogue, through language.js. Staff pages use those in English,
 //     and have their own texts in the code.
 //   - Only ids.js parses IDs. dates.js works out when an event takes place, and seats.js counts seats.
+//   - An event's dates and times are those of its city (localtime.js), wherever the browser is.
 //   - Only passes.js displays ticket codes. search.js keeps a code that is scanned into a search field out of URLs,
 //     which end up in logs.
 //   - Deadlines are measured by the servers' clock (clock.js), because the browser's may be wrong.

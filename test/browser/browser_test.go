@@ -123,7 +123,16 @@ func blankWindow(t *testing.T, browser context.Context, hosts []string) *window 
 	}
 	t.Cleanup(w.close)
 	w.addScript(quickPolls)
+	w.setZone("UTC")
 	return w
+}
+
+// setZone puts the window's device into a time zone.
+func (w *window) setZone(name string) {
+	w.t.Helper()
+	if _, err := chromedp.Call(w.page, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: name}); err != nil {
+		w.t.Fatal(err)
+	}
 }
 
 // quickPolls is a script that makes the console poll faster, unless a test sets window.keepsPace. It defines pollNow.
@@ -419,4 +428,11 @@ func (w *window) resize(width int64, scheme string) {
 	if _, err := chromedp.Call(w.page, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: features}); err != nil {
 		w.t.Fatal(err)
 	}
+}
+
+// aroundToday returns the dates of an event that a door lists by the real clock, whatever its city's time zone, and even if
+// midnight passes.
+func aroundToday() (yesterday, tomorrow string) {
+	now := time.Now().UTC()
+	return now.AddDate(0, 0, -1).Format(time.DateOnly), now.AddDate(0, 0, 1).Format(time.DateOnly)
 }

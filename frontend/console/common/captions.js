@@ -1,10 +1,11 @@
 // The details of an event in words: title, venue, times, sales window and counts.
 
 import {isolated} from './bidi.js';
-import {daysInFull, when} from './dates.js';
+import {daysInFull, hasSeveralDays, when} from './dates.js';
 import {cityOf, isOwn} from './ids.js';
-import {formatDate, t} from './language.js';
+import {formatDate, t, zoneName} from './language.js';
 import {withLinks} from './links.js';
+import {knownZone, localText} from './localtime.js';
 import {html} from './markup.js';
 import {timeOfDay} from './words.js';
 
@@ -15,16 +16,16 @@ import {timeOfDay} from './words.js';
 const shortDescription = 160;
 
 /** @type {Intl.DateTimeFormatOptions} */
-const momentStyle = {
-  day: 'numeric', month: 'short', year: 'numeric', hour: '2-digit', minute: '2-digit', timeZoneName: 'short',
-};
+const momentStyle = {day: 'numeric', month: 'short', year: 'numeric', timeZone: 'UTC'};
 
 /**
- * moment returns an instant in the browser's time zone: 10 May 2027, 14:05 CEST.
+ * moment returns an instant as the clocks of zone show it: 10 May 2027, 14:05 CEST.
  * @param {string} time
+ * @param {string} [zone] of the event that time is about; by default, that of the device
  */
-export function moment(time) {
-  return formatDate(time, momentStyle);
+export function moment(time, zone) {
+  const [date, clock] = localText(Date.parse(time), zone).split('T');
+  return `${formatDate(date, momentStyle)}, ${timeOfDay(clock)} ${zoneName(time, knownZone(zone))}`;
 }
 
 /**
@@ -102,14 +103,19 @@ export function isBilled({eventID, title, startTime}) {
 
 /**
  * placeOf returns venue and city: Harbour Hall, Toronto. It doesn't repeat a city that is part of the venue's address.
- * @param {import('./session.js').Session} session
+ * The rule is that of Place in internal/calendar, which messages use.
+ * @param {Pick<import('./session.js').Session, 'cityName'>} session
  * @param {Captioned} event
+ * @param {(venue: string) => string} prepare returns the venue as it is to be shown
  */
-export function placeOf(session, {eventID, venue = ''}) {
-  const city = wordsIn(session.cityName(cityOf(eventID)));
-  const [name, ...address] = venue.split(/[,(]/).map(wordsIn);
-  const hasCity = name.endsWith(city) || address.some((part) => part.startsWith(city));
-  return hasCity ? isolated(venue) : session.withCity(isolated(venue), cityOf(eventID));
+export function placeOf(session, {eventID, venue = ''}, prepare = isolated) {
+  const city = session.cityName(cityOf(eventID));
+  const name = wordsIn(city);
+  const parts = venue.split(/[,(]/).map(wordsIn);
+  const hasCity = venue.endsWith(city) ||
+    [wordsIn(venue), ...parts].some((part) => part.endsWith(name)) ||
+    parts.slice(1).some((part) => part.startsWith(name));
+  return [prepare(venue), !hasCity && city].filter(Boolean).join(', ');
 }
 
 /**
@@ -142,18 +148,23 @@ export function labelOf(session, event) {
 
 /**
  * timeAndPlace returns times and venue, as far as they are set: 19:00–21:00, Harbour Hall.
- * @param {Details} details
+ * @param {Captioned} event
  */
-export function timeAndPlace(details) {
-  return [timesOf(details), isolated(details.venue)].filter(Boolean).join(', ');
+export function timeAndPlace(event) {
+  return [timesOf(event), isolated(event.venue)].filter(Boolean).join(', ');
 }
 
 /**
- * timesOf returns the times, as far as they are set: 19:00–21:00.
- * @param {Details} details
+ * timesOf returns the times, as far as they are set: 19:00–21:00. An event of several days has them with its days
+ * instead, because they would read as its daily hours.
+ * @param {Captioned} event
  */
-export function timesOf({startTime, endTime}) {
-  const [start, end] = [startTime, endTime].map((time) => time && timeOfDay(time));
+export function timesOf(event) {
+  if (hasSeveralDays(event)) {
+    return '';
+  }
+
+  const [start, end] = [event.startTime, event.endTime].map((time) => time && timeOfDay(time));
   return start ? [start, end].filter(Boolean).join('–') : end && t('time.until', {time: end});
 }
 
@@ -167,13 +178,13 @@ export function appointment(event) {
 
 /**
  * caption shows the title, and times and venue below it.
- * @param {Details} details
+ * @param {Captioned} event
  */
-export function caption(details) {
-  const place = timeAndPlace(details);
-  return (details.title || place) && html`
+export function caption(event) {
+  const place = timeAndPlace(event);
+  return (event.title || place) && html`
     <p class="caption" data-key="caption">
-      ${details.title && html`<b class="named"><bdi>${details.title}</bdi></b>`}
+      ${event.title && html`<b class="named"><bdi>${event.title}</bdi></b>`}
       ${place && html`<span class="place">${place}</span>`}
     </p>`;
 }
@@ -202,13 +213,14 @@ export function salesAt({opens, closes}, now) {
 
 /**
  * salesWindow returns a sentence about the sales window, if there is one.
- * @param {Details} details
- * @param {number} now
+ * @param {import('./session.js').Session} session
+ * @param {Captioned} event
  */
-export function salesWindow(details, now) {
-  const {opens = '', closes = ''} = details;
-  const times = {opens: opens && moment(opens), closes: closes && moment(closes)};
-  switch (salesAt(details, now)) {
+export function salesWindow(session, event) {
+  const {opens = '', closes = ''} = session.withClosing(event);
+  const zone = session.zoneAt(event);
+  const times = {opens: opens && moment(opens, zone), closes: closes && moment(closes, zone)};
+  switch (salesAt({opens, closes}, session.api.clock.now())) {
     case 'early':
       return t(closes ? 'sales.fromUntil' : 'sales.from', times);
     case 'closed':
@@ -220,12 +232,12 @@ export function salesWindow(details, now) {
 
 /**
  * about shows description and sales window. A long description is folded.
- * @param {Details} details
- * @param {number} now
+ * @param {import('./session.js').Session} session
+ * @param {Captioned} event
  */
-export function about(details, now) {
-  const {description = ''} = details;
-  const sales = salesWindow(details, now);
+export function about(session, event) {
+  const {description = ''} = event;
+  const sales = salesWindow(session, event);
   const text = html`<p class="description" dir="auto">${withLinks(description)}</p>`;
   const isLong = description.length > shortDescription || description.split('\n').length > 3;
   return (description || sales) && html`

@@ -1,14 +1,14 @@
 // The events of one day in the door's city, a page at a time.
 
 import {appointment, headingOf, timeAndPlace} from '../common/captions.js';
-import {dayInFull, firstDayFrom, timeOf} from '../common/dates.js';
+import {dayInFull, firstDayFrom, hasSeveralDays, timeOf} from '../common/dates.js';
 import {holdsTicketCode} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
 import {hasPaused, searchIn} from '../common/search.js';
-import {firstDate, keyOf, lastDate, today} from '../common/words.js';
+import {firstDate, keyOf, lastDate} from '../common/words.js';
 
 const pageSize = 20;
 
@@ -57,7 +57,7 @@ export class Picker {
 
   /** @returns {string} */
   get date() {
-    return this.#date || today();
+    return this.#date || this.session.today;
   }
 
   /** @param {string} date */
@@ -112,7 +112,7 @@ export class Picker {
       </form>
       <p data-key="scanned" role="status">${this.#wasScanned && 'Choose an event before you scan tickets.'}</p>
       <div class="head" data-key="day">
-        <h2>${this.date === today() && 'Today, '}${dayInFull(this.date)}</h2>
+        <h2>${this.date === this.session.today && 'Today, '}${dayInFull(this.date)}</h2>
         <span class="soft">${this.session.cityName(this.session.homeCity)}</span>
       </div>
       ${loaded(this.page, 'the events', (page) => this.#list(page, buttonFor))}`;
@@ -144,11 +144,12 @@ export class Picker {
   }
 
   /**
-   * timeAndPlace includes the date if the event began on an earlier day, so that its times aren't taken for this day's.
+   * timeAndPlace includes the date if the event is on other days too, so that its times aren't taken for this day's.
    * @param {Listed} event
    */
   #timeAndPlace(event) {
-    return event.date < this.date ? appointment(event) : timeAndPlace({...event, startTime: timeOf(event)});
+    const hasOtherDays = event.date < this.date || hasSeveralDays(event);
+    return hasOtherDays ? appointment(event) : timeAndPlace({...event, startTime: timeOf(event)});
   }
 }
 

@@ -1,7 +1,7 @@
 // An event as a button in the month, the day and the results of a search. Its fill is the seats that are booked.
 
 import {demand, timesOf, titleOf} from '../common/captions.js';
-import {isPast, lastDayOf, shownUntil, startOf, timeOf, when} from '../common/dates.js';
+import {hasSeveralDays, lastDayOf, shownUntil, startOf, timeOf, when} from '../common/dates.js';
 import {html} from '../common/markup.js';
 import {day, keyOf} from '../common/words.js';
 
@@ -38,17 +38,29 @@ export function entry(event, {session, chosen, hidesVenue}) {
   const type = session.typeLabel(event.eventType);
   const more = demand(event);
   const label = [title, type, when(event), venue, `${booked} of ${capacity} booked`, more].filter(Boolean).join(', ');
-  const time = timesOf(event) || timeOf(event);
+  const isOnSeveralDays = shownUntil(event, session.today) > event.date;
+  const time = hasSeveralDays(event) ? timesWithDays(event) : timesOf(event) || timeOf(event);
 
   return html`
     <button data-key="${key}" data-do="choose" value="${key}" class="entry ${!available && 'full'}"
-      aria-pressed="${String(key === chosen)}" aria-label="${label}${isPast(event) && ', past'}">
+      aria-pressed="${String(key === chosen)}" aria-label="${label}${session.isPast(event) && ', past'}">
       <progress max="${capacity}" value="${booked}" aria-hidden="true"></progress>
       <b dir="auto" title="${title}">${title || type}</b>
       ${venue && !hidesVenue && html`<small class="venue" dir="auto" title="${venue}">${venue}</small>`}
-      ${shownUntil(event) > event.date && html`<small>${day(event.date)} to ${day(lastDayOf(event))}</small>`}
+      ${isOnSeveralDays && html`<small>${day(event.date)} to ${day(lastDayOf(event))}</small>`}
       ${time && html`<span>${time}</span>`}
       <span class="taken">${booked.toLocaleString('en')}/<wbr>${capacity.toLocaleString('en')}</span>
       ${more && html`<small>${more}</small>`}
     </button>`;
+}
+
+/**
+ * timesWithDays returns the times of an event of several days, as far as they are set: Fri 18:00 until Sun 12:00.
+ * @param {Listed} event
+ */
+function timesWithDays(event) {
+  const {date, endDate, endTime} = event;
+  const start = timeOf(event) && `${day(date).slice(0, 3)} ${timeOf(event)}`;
+  const end = endTime && `until ${day(endDate).slice(0, 3)} ${endTime}`;
+  return [start, end].filter(Boolean).join(' ');
 }

@@ -11,6 +11,7 @@ import {count, list} from '../common/words.js';
 import {mayHaveOffers} from './waitlistfile.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
+/** @typedef {import('./audience.js').MoveReach} MoveReach */
 
 /**
  * keepLength moves the end of an event along with a new start, so that it lasts as long as before.
@@ -41,9 +42,9 @@ export function keepLength(form, event) {
 /**
  * @param {Event} event
  * @param {import('./fields.js').Texts} texts
- * @param {string} endsFrom the earliest last day
+ * @param {import('./fields.js').Dates} dates
  */
-export function postponement(event, texts, endsFrom) {
+export function postponement(event, texts, dates) {
   const hasDate = isOwn(event.eventID);
   const fixed = html`
     <p class="small soft" data-key="fixed">
@@ -53,13 +54,13 @@ export function postponement(event, texts, endsFrom) {
 
   return html`
     ${!hasDate && fixed}
-    ${appointmentFields(texts, {hasDate, endsFrom, hasCloses: Boolean(event.closes)})}`;
+    ${appointmentFields(texts, {...dates, hasDate, hasCloses: Boolean(event.closes)})}`;
 }
 
 /**
  * effectOfMove says what a new time or venue means for the guests.
  * @param {Event} event
- * @param {string} reach see whomToTell
+ * @param {MoveReach} reach
  */
 export function effectOfMove(event, reach) {
   return html`
@@ -112,7 +113,8 @@ export function closingNote(session, {closes}, edits) {
   return note({
     key: 'closes',
     title: 'The closing time does not move with the event.',
-    text: `From ${moment(closes)}, sales are closed. To sell until another time, change “Sales close” too.`,
+    text: `From ${moment(closes, session.homeZone)}, sales are closed. ` +
+      'To sell until another time, change “Sales close” too.',
     refused: true,
   });
 }
@@ -120,10 +122,11 @@ export function closingNote(session, {closes}, edits) {
 /**
  * postponed says what the step has done.
  * @param {Event} event
- * @param {string} reach see whomToTell
+ * @param {MoveReach} reach
+ * @param {string} [zone] of the event's city
  */
-export function postponed(event, reach) {
-  const closing = event.closes ? `Sales close: ${moment(event.closes)}. ` : '';
+export function postponed(event, reach, zone) {
+  const closing = event.closes ? `Sales close: ${moment(event.closes, zone)}. ` : '';
   const text = `It is now on ${appointment(event)}. Everyone keeps their seat. ${closing}${whomToTell(event, reach)}`;
   return {title: 'Event rescheduled.', text};
 }
@@ -131,18 +134,20 @@ export function postponed(event, reach) {
 /**
  * whomToTell says who has to hear of a new time or venue. Only guests who sign in to the console see its notice.
  * @param {Event} event
- * @param {string} reach who will get an email, or empty if DEMS sends none
+ * @param {MoveReach} reach
  */
-export function whomToTell(event, reach) {
+export function whomToTell(event, {words: reach, hasWaitlist}) {
   const {booked, held, waiting} = event;
-  const file = (waiting || mayHaveOffers(event)) && 'You can download the waiting list below.';
+  const hasOffers = mayHaveOffers(event);
+  const file = !hasWaitlist && (waiting || hasOffers) && 'You can download the waiting list below.';
   const groups = [
     booked && !reach ? 'the guests under “Who has booked”' : '',
-    held ? 'those with seats on hold' : '',
-    waiting ? 'those on the waiting list' : '',
+    held ? `those with seats on hold${hasWaitlist && hasOffers ? ', unless that is an offer' : ''}` : '',
+    waiting && !hasWaitlist ? 'those on the waiting list' : '',
   ].filter(Boolean);
   const untold = reach ?
     `No email goes to ${list(groups)}.` :
     `DEMS sends no emails about this, so you need to tell ${list(groups)}.`;
-  return [booked && reach, groups.length > 0 && untold, file].filter(Boolean).join(' ');
+  const hasRecipients = booked || (hasWaitlist && (waiting || hasOffers));
+  return [hasRecipients && reach, groups.length > 0 && untold, file].filter(Boolean).join(' ');
 }

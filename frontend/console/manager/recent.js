@@ -104,7 +104,8 @@ export class Recent {
       lines.length === 0 ? html`<p class="soft">No recent changes.</p>` : html`
       <ol>${lines.map(({id, time, text, change}) => html`
         <li data-key="${id}"
-          >${change ? this.#textOf(change) : text} <time class="soft" datetime="${time}">${moment(time)}</time></li>`)}
+          >${change ? this.#textOf(change) : text} <time class="soft" datetime="${time}"
+          >${moment(time, this.panel.view.session.homeZone)}</time></li>`)}
       </ol>`;
 
     return html`
@@ -154,6 +155,8 @@ function deedOf(session, change, key) {
     }
     case 'swapEvent':
       return `${who} swapped ${isHere ? `to ${name(target)}` : `here from ${name(event)}`}${aside(change)}.`;
+    case 'extendOffer':
+      return 'An offer was extended, because its email is late.';
     case 'openSales':
       return 'Sales opened.';
     case 'closeSales':

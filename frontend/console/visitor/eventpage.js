@@ -57,7 +57,7 @@ export class EventPage {
 
   /** share hands the page's address to another app, or to the clipboard. */
   async #share() {
-    const address = location.href;
+    const address = plainAddress();
     try {
       if (navigator.share) {
         await navigator.share({url: address});
@@ -95,14 +95,14 @@ export class EventPage {
     const {view, session} = this;
     const times = timesOf(event) && html`<span class="times">${timesOf(event)}</span>`;
     const place = placeOf(session, event);
-    const sales = salesWindow(session.withClosing(event), session.api.clock.now());
+    const sales = salesWindow(session, event);
     // After a cancellation, or a booking of another event, the page has no seats that could show the outcome.
     const needsNoWords = isEvident && (view.action.state === 'sending' || this.#isInvolvedIn(event));
 
     return html`
       <header data-key="header">
         <h1 tabindex="-1"><bdi>${this.heading}</bdi></h1>
-        <p class="when"><b>${daysSpelledOut(event)}</b> ${times} ${pastTag(event)}</p>
+        <p class="when"><b>${daysSpelledOut(event)}</b> ${times} ${pastTag(session, event)}</p>
         ${place && html`<p>${place}</p>`}
         ${session.showsIDOf(event) && html`<p class="id">${event.eventID}</p>`}
       </header>
@@ -119,7 +119,7 @@ export class EventPage {
       <footer data-key="footer">
         <p class="row sharing">
           <button class="quiet" data-do="share">${t('event.share')}</button>
-          <span role="status">${this.#shared.address === location.href && this.#shared.outcome}</span>
+          <span role="status">${this.#shared.address === plainAddress() && this.#shared.outcome}</span>
         </p>
         ${invitation}
       </footer>`;
@@ -178,4 +178,9 @@ export class EventPage {
         ${!view.chooser.event && choicesFor(view, listed)}
       </div>`;
   }
+}
+
+/** plainAddress returns the page's address without its query, which can have a newsletter's tracking parameters. */
+function plainAddress() {
+  return location.origin + location.pathname + location.hash;
 }

@@ -1,7 +1,8 @@
 // One event of the programme.
 
+import {isolated} from '../common/bidi.js';
 import {about, caption, demand, isBilled, placeOf} from '../common/captions.js';
-import {hasSeveralDays, isPast, slotOf, timeOf, when} from '../common/dates.js';
+import {hasSeveralDays, slotOf, timeOf, when} from '../common/dates.js';
 import {linkTo} from '../common/keys.js';
 import {formatNumber, rich, t} from '../common/language.js';
 import {html} from '../common/markup.js';
@@ -21,7 +22,7 @@ import {keyOf, slots, timeOfDay} from '../common/words.js';
  * @param {Extras} extras
  */
 export function row(session, event, date, {button, standing, below}) {
-  const isOver = isPast(event) || session.hasEnded(event);
+  const isOver = session.isPast(event) || session.hasEnded(event);
   const days = (hasSeveralDays(event) || event.date !== date) && html`<b class="lasts">${when(event)}</b>`;
 
   return html`
@@ -29,7 +30,7 @@ export function row(session, event, date, {button, standing, below}) {
       data-key="${keyOf(event)}">
       ${isBilled(event) ? byTitle(session, event, days) : byType(session, event, days)}
       ${seatsLeft(event, standing)}
-      ${about(session.withClosing(event), session.api.clock.now())}
+      ${about(session, event)}
       ${button || html`<span></span>`}
     </div>
     ${below}`;
@@ -62,13 +63,15 @@ export function seatsLeft(event, standing) {
  * @param {unknown} days
  */
 function byTitle(session, event, days) {
-  const {title, startTime, endTime} = event;
+  const {title} = event;
+  const {startTime = '', endTime = ''} = hasSeveralDays(event) ? {} : event; // days has those times
   const end = endTime && html` <span class="small soft">${t('time.to', {time: timeOfDay(endTime)})}</span>`;
+  const place = session.hasOneCity ? isolated(event.venue) : placeOf(session, event); // every row would have that city
   return html`
     <span class="hour"><b>${startTime && timeOfDay(startTime)}</b>${end}</span>
     <span class="what">
       <b class="named"><a href="${linkTo(event)}"><bdi>${title}</bdi></a></b>
-      <span class="soft">${placeOf(session, event)} ${pastTag(event)}</span>
+      <span class="soft">${place} ${pastTag(session, event)}</span>
       ${days}
     </span>`;
 }
@@ -81,13 +84,14 @@ function byTitle(session, event, days) {
 function byType(session, event, days) {
   const label = session.typeLabel(event.eventType);
   const type = event.title ? label : html`<b>${label}</b>`;
-  const time = timeOf(event);
+  const time = !hasSeveralDays(event) && timeOf(event); // otherwise, days has it
+  const city = !session.hasOneCity && `, ${session.cityName(event.city)}`;
 
   return html`
     ${caption(event)}
     <span class="slot">${time && [slotIcon(slotOf(event)), time]}</span>
     <span class="what">
-      <span>${type}${!session.hasOneCity && `, ${session.cityName(event.city)}`} ${pastTag(event)}${days}</span>
+      <span>${type}${city} ${pastTag(session, event)}${days}</span>
       <span class="id"><a href="${linkTo(event)}"
         >${session.showsIDOf(event) ? event.eventID : t('event.details')}</a></span>
     </span>`;

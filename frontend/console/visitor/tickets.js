@@ -1,6 +1,5 @@
 // Tickets to show at the door, on a phone or on paper.
 
-import {isPast} from '../common/dates.js';
 import {bookingsHeading, linkedEvent} from './eventlink.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {t} from '../common/language.js';
@@ -121,7 +120,6 @@ export class Tickets {
     const {session, action} = this.view;
     if (session.isAccount && action.state === 'done' && this.view.bookingOf(event)) {
       this.open([keyOf(event)]);
-      document.querySelector('.pass')?.scrollIntoView({block: 'nearest'}); // on a phone, the QR code is further down
     }
   }
 
@@ -140,7 +138,7 @@ export class Tickets {
     };
 
     const bookings = this.areShown ? this.view.schedule.value?.bookings ?? [] : [];
-    return bookings.filter((booking) => events ? isWanted(booking) : !isPast(booking));
+    return bookings.filter((booking) => events ? isWanted(booking) : !this.view.session.isPast(booking));
   }
 
   /** @param {unknown} news stands below the heading */
@@ -170,10 +168,10 @@ export class Tickets {
     }
 
     return html`
+      ${this.passes.render(this.view.customer)}
       <p class="advice">
         ${t('ticket.advice', {count: number})}
         <span class="soft">${t('ticket.private')}</span>
-      </p>
-      ${this.passes.render(this.view.customer)}`;
+      </p>`;
   }
 }

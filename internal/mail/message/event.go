@@ -2,14 +2,12 @@ package message
 
 import (
 	"cmp"
-	"slices"
-	"strings"
 	"time"
 
 	"dems"
+	"dems/internal/calendar"
 	"dems/internal/mail/news"
 	"dems/internal/program/zone"
-	"dems/internal/spelling"
 )
 
 // Event is what messages say about an event.
@@ -85,13 +83,13 @@ func (e Event) daysAndTimes() (days, times wording) {
 	s := e.schedule()
 	start := at(s.start)
 	if slot := e.slot(); slot != nil {
-		start = entry("mail.time.slot", "slot", slot)
+		start = entry("time.inSlot", "slot", slot)
 	}
 
 	if s.lastDay != s.firstDay {
 		first := dateAndTime(longDate(s.firstDay), start)
 		last := dateAndTime(longDate(s.lastDay), at(s.end))
-		return entry("mail.when.severalDays", "first", first, "last", last), nil
+		return entry("time.days", "first", first, "last", last), nil
 	}
 
 	if date := longDate(s.firstDay); date != nil {
@@ -106,22 +104,7 @@ func (e Event) daysAndTimes() (days, times wording) {
 	return days, entry("mail.time.range", "start", clock(s.start), "end", clock(s.end))
 }
 
-func (e Event) where() string {
-	if e.venueEndsWithCity() {
-		return oneLine(e.Venue)
-	}
-	return oneLine(join(", ", e.Venue, e.City))
-}
-
-// venueEndsWithCity reports whether the venue's last words are the city's name, whatever their case and accents.
-func (e Event) venueEndsWithCity() bool {
-	if strings.HasSuffix(e.Venue, e.City) { // some scripts have no spaces between words
-		return true
-	}
-	venue := spelling.FoldedWords(e.Venue)
-	city := spelling.FoldedWords(e.City)
-	return len(venue) >= len(city) && slices.Equal(venue[len(venue)-len(city):], city)
-}
+func (e Event) where() string { return calendar.Place(oneLine(e.Venue), oneLine(e.City)) }
 
 // changes says which details of an event have changed.
 type changes struct{ date, time, venue bool }
