@@ -39,6 +39,9 @@ func TestCopyAgainstModel(t *testing.T) {
 				if step == raiseAt {
 					s.raise(cluster.MaxLevel)
 				}
+				if step == max(raiseAt, 0) {
+					s.failMailTo(randomCustomers[:4]...) // the offers of the others expire on time
+				}
 				random.atLevel3 = step < raiseAt
 				s.wait(random.pause())
 				books.update(s, dems.Command{}, dems.Result{})
@@ -64,7 +67,7 @@ func TestCopyAgainstModel(t *testing.T) {
 		})
 	}
 
-	wanted := strings.Fields(`expireHold openSales closeSales exchanged fromOrder overLimit formerPlaces waitlist-booked
+	wanted := strings.Fields(`expireHold extendOffer openSales closeSales exchanged fromOrder overLimit formerPlaces waitlist-booked
 		held booked expired released taken_over cancelled transferred archived
 		ticket-cancelled ticket-event_removed ticket-replaced ticket-transferred ticket-swapped ticket-rebooked ticket-archived`)
 	for _, op := range dems.Ops() {

@@ -81,6 +81,8 @@ func (r *randomCommands) next(export []dems.ExportLine) dems.Command {
 			c.Event, c.Capacity, c.Patch = wait.Event.Key, 20, dems.NewPatch(dems.Details{Opens: soon}, dems.ParamCloses)
 		case r.oneIn(4): // it ends when they close
 			c.Event, c.Capacity, c.Patch = wait.Event.Key, 0, dems.NewPatch(dems.Details{Closes: soon}, dems.ParamOpens)
+		case r.oneIn(4): // it gets offers
+			c.Event, c.Capacity, c.Patch = wait.Event.Key, 20, dems.NewPatch(dems.Details{OfferSeconds: 60})
 		}
 	case dems.RemoveEvent:
 		c.Event, c.Bookings = r.event(), pick(r, dems.Rebook, dems.Rebook, dems.CancelBookings, dems.Archive, dems.Archive)

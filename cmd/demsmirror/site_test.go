@@ -26,6 +26,7 @@ import (
 	"dems/cmd/demsmirror/internal/database"
 	"dems/frontend"
 	"dems/frontend/rest"
+	"dems/internal/contact"
 	"dems/test/fakecluster"
 )
 
@@ -132,6 +133,23 @@ func (s *site) raise(level cluster.Level) {
 
 func (s *site) setZone(city dems.City, zone string) {
 	s.change(cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: city, Name: "City"}, Zone: zone})
+}
+
+// failMailTo gives customers an address, and turns email on. Nobody sends it, so their waiting-list offers are extended.
+func (s *site) failMailTo(customers ...string) {
+	s.t.Helper()
+	for _, customer := range customers {
+		put, err := contact.Command(user("TORM0001"), dems.ContactWrite{Customer: user(customer), Email: "guest@example.org"}, s.now)
+		must(s.t, err)
+		s.do(put)
+	}
+
+	write := cluster.OutboxWrite{Head: cluster.OutboxHead{Mode: cluster.OutboxRunning}, IsForced: true}
+	payload := cluster.Append(nil, &write, cluster.OutboxWriteFields)
+	reply, err := s.cluster.Do(s.t.Context(), dems.Command{Op: dems.WriteOutbox, Time: s.now, Payload: &payload})
+	if err != nil || reply.Result.Code != dems.OK {
+		s.t.Fatalf("turning email on: %s, %v", reply.Result.Code, err)
+	}
 }
 
 // trim deletes the whole history so far.

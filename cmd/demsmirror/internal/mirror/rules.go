@@ -33,6 +33,7 @@ var rules = map[string]rule{
 	"closeSales":  noRowsOfItsOwn,
 
 	// The copy has no holds outside orders, waiting lists, event types or seating plans, and keeps only the first check-in.
+	// An offer is never part of an order, so no expiry in the copy is that of an offer.
 	"holdSeat":      noRowsOfItsOwn,
 	"releaseHold":   noRowsOfItsOwn,
 	"extendOffer":   noRowsOfItsOwn,
