@@ -43,7 +43,11 @@ func noteRemovalMail(ctx context.Context, p *cli.Program, api *client.Client, as
 		return
 	}
 	audience, err := api.RemovalAudience(ctx, asked.Event)
-	if err == nil && audience.State != "off" && audience.Recipients+audience.Unreachable > 0 {
+	switch {
+	case err != nil, audience.State == "off", audience.Recipients+audience.Unreachable == 0:
+	case audience.Finished && isMailOn(audience) && asked.Bookings.Rebooks():
+		p.Note("The event has finished, so only guests who are moved to a future event will get a message.")
+	default:
 		p.Note(describeAudience(audience))
 	}
 }

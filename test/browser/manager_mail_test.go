@@ -225,7 +225,7 @@ func managerPreviewsRemovalOfFinishedEvent(w *window) {
 	w.clickOn(calendarEvent)
 	w.click(removeEventButton)
 	w.moveBookingsTo(clustersChoice)
-	w.showsIn("[data-key=reach]", "nobody will get an email")
+	w.showsIn("[data-key=reach]", "only guests who are moved to a future event")
 	w.auditLayouts("mail-removal-finished", "[data-do=remove]")
 }
 

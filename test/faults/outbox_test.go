@@ -183,6 +183,34 @@ func TestMessagesWaitVisiblyForASenderAndArriveInOrder(t *testing.T) {
 	if !slices.ContainsFunc(s.server.Messages(), func(m testmail.Message) bool { return m.To == "wanda@example.org" }) {
 		t.Error("Wanda has not got her offer")
 	}
+
+	s.testDroppedAndMovedGuestsAreTold()
+}
+
+// testDroppedAndMovedGuestsAreTold has Dora lose her waiting-list entry, and moves Max from a past event to the gala.
+func (s *mailSite) testDroppedAndMovedGuestsAreTold() {
+	for _, line := range []string{
+		"event add seminar/TOR:duo --date 2099-12-01 --capacity 2 --seats-per-customer 2", "book seminar/TOR:duo --customer TORC:first",
+		"contact put TORC:dora --email dora@example.org", "waitlist join seminar/TOR:duo --customer TORC:dora --seats 2",
+		"event add seminar/TOR:duo --seats-per-customer 1",
+
+		"event add seminar/TOR:past --date 2020-01-01 --capacity 1", "book seminar/TOR:past --customer TORC:max",
+		"contact put TORC:max --email max@example.org", "event add seminar/TOR:gala --capacity 10",
+	} {
+		s.expect(exitOK, byManager+line, "")
+	}
+	const removal = byManager + "event remove seminar/TOR:past --to seminar/TOR:gala"
+	s.expect(exitOK, removal+" --dry-run", "moved to a future event")
+	s.expect(exitOK, removal+" --yes", "")
+
+	for to, subject := range map[string]string{"dora@example.org": "No longer on the waiting list", "max@example.org": "Your updated ticket"} {
+		harness.Eventually(s.T, mailDeadline, "the message to "+to, func() error {
+			if !slices.ContainsFunc(s.server.Messages(), func(m testmail.Message) bool { return m.To == to && strings.HasPrefix(m.Subject, subject) }) {
+				return fmt.Errorf("none has the subject %q", subject)
+			}
+			return nil
+		})
+	}
 }
 
 // restore replaces the cluster with a backup of its data directory, and lets the mail server accept everything again. A

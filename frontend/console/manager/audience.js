@@ -20,7 +20,7 @@ import {count} from '../common/words.js';
  * @property {boolean} hasWaitlist the words include the guests who wait or have an offer
  */
 
-const finishedRemoval = 'This event has ended, so nobody will get an email, even if their booking is moved.';
+const finishedRemoval = 'This event has ended, so only guests who are moved to a future event will get an email.';
 
 /**
  * isOn reports whether messages are queued in a state of the cluster's mail.
@@ -86,7 +86,7 @@ export class Audience {
     return this.reach.value?.finished ? '' : this.#wordsUnlessFinished;
   }
 
-  /** @returns {string} words for a removal, which sends nothing about a finished event, even to guests who are moved */
+  /** @returns {string} words for a removal, which can move the guests of a finished event to a future one */
   get wordsForRemoval() {
     const {value} = this.reach;
     const isFinished = value ? value.finished : this.panel.view.session.hasEnded(this.panel.shown);

@@ -269,7 +269,8 @@ export class Editor {
   #noNews() {
     const looksLikeMove = this.step === 'postpone' || 'venue' in this.edits;
     return looksLikeMove && this.view.mayHaveMail && html`
-      <p class="small soft" data-key="effect">The time and the venue stay the same, so nobody will get an email.</p>`;
+      <p class="small soft" data-key="effect"
+        >The time and the venue stay the same, so nobody will get an email about them.</p>`;
   }
 
   /**

@@ -18,6 +18,7 @@ import {eventOf, keyOf} from '../common/words.js';
 /** @type {Record<string, string>} the kinds that aren't simply tickets */
 const subjects = {
   offer: 'Waiting-list offer',
+  dropped: 'Removed from the waiting list',
   moved: 'Moved tickets',
   cancelled: 'Cancelled tickets',
   removed: 'Cancelled event',

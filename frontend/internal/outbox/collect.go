@@ -9,6 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/feature"
 )
 
 const (
@@ -211,28 +212,55 @@ func (o *Outbox) withAddresses(ctx context.Context, candidates []candidate) ([]c
 	}), nil
 }
 
-// complete adds the captions to the parts of c with lost tickets. known has those that were read for other candidates.
-// isWanted is false if c is about the removal of an event that had finished. That only tidies up, even if it has moved the
-// guest's tickets to another event.
+// complete adds the captions that c has to store. known has those that were read for other candidates. isWanted is false if
+// c needs no record.
 func (o *Outbox) complete(ctx context.Context, c *candidate, known map[dems.EventKey]dems.Caption) (isWanted bool, err error) {
-	if c.kind == removed || c.kind == rebooked {
-		gone := c.parts[len(c.parts)-1]
-		event, err := o.describe(ctx, dems.EventView{Key: gone.event, Details: new(gone.caption.Details())})
-		return !hadFinished(event, c.happened), err
+	switch {
+	case c.kind == removed, c.kind == rebooked:
+		return o.completeRemoval(ctx, c, known)
+	case c.kind == dropped && !o.has(feature.WaitingListMail):
+		return false, nil
 	}
 
 	for i, p := range c.parts {
-		if p.lost == 0 {
+		if p.lost == 0 && c.kind != dropped {
 			continue
 		}
-		if _, isKnown := known[p.event]; !isKnown {
-			if known[p.event], err = o.lastCaption(ctx, p.event, c.change); err != nil {
-				return false, err
-			}
+		if c.parts[i].caption, err = o.knownCaption(ctx, p.event, c.change, known); err != nil {
+			return false, err
 		}
-		c.parts[i].caption = known[p.event]
 	}
 	return true, nil
+}
+
+// completeRemoval is complete for the removal of an event. If that event had finished, the removal only tidies up, and the
+// guest needs a message only if it has given her tickets that she can still use.
+func (o *Outbox) completeRemoval(ctx context.Context, c *candidate, known map[dems.EventKey]dems.Caption) (isWanted bool, _ error) {
+	isAhead := func(key dems.EventKey, caption dems.Caption) (bool, error) {
+		event, err := o.describe(ctx, dems.EventView{Key: key, Details: new(caption.Details())})
+		return !hadFinished(event, c.happened), err
+	}
+
+	gone := c.parts[len(c.parts)-1]
+	if isWanted, err := isAhead(gone.event, gone.caption); err != nil || isWanted || c.kind == removed {
+		return isWanted, err
+	}
+
+	target := c.parts[0]
+	caption, err := o.knownCaption(ctx, target.event, c.change, known)
+	if err != nil {
+		return false, err
+	}
+	c.notice = newNotice(c.customer, moved, target) // the message for rebooked would say that her event was cancelled
+	return isAhead(target.event, caption)
+}
+
+// knownCaption is lastCaption with known as its cache.
+func (o *Outbox) knownCaption(ctx context.Context, key dems.EventKey, position dems.Position, known map[dems.EventKey]dems.Caption) (_ dems.Caption, err error) {
+	if _, isKnown := known[key]; !isKnown {
+		known[key], err = o.lastCaption(ctx, key, position)
+	}
+	return known[key], err
 }
 
 // lastCaption returns the caption of an event that existed at position, even if it has been removed since.

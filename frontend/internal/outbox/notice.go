@@ -27,12 +27,14 @@ const (
 	changed
 	announcement
 	rebooked // by the removal of an event; the API lists it as moved
+	dropped  // from a waiting list, without a seat; from feature level 11 on, because 0.12.0 can't decode it
 
 	expiredHold // never stored: it marks an unsent offer as missed
 )
 
 var kindNames = []string{
 	"", "booked", "replaced", "moved", "fromWaitlist", "resent", "offer", "cancelled", "removed", "changed", "announcement", "moved",
+	"dropped",
 }
 
 // notice says what a guest has to be told. Without the customer, it is the Data of a record.
@@ -41,19 +43,21 @@ type notice struct {
 	kind     kind
 	parts    []part // at least one
 	aspects  uint8  // with the kind changed: a bit for each of the dates, the times and the venue that were edited
+	// reason is set with the kind dropped, unless a manager has taken the guest off the list.
+	reason dems.Reason
 }
 
 // part is one of the events of a notice.
 type part struct {
 	event dems.EventKey
 	lost  uint32 // how many tickets the guest has lost there
-	// caption is set if lost is, and with the kind removed, because the event may be gone when the message is sent. With
-	// the kind changed, it has the previous time and venue.
+	// caption is set if lost is, and with the kinds removed and dropped, because the event may be gone when the message is
+	// sent. With the kind changed, it has the previous time and venue.
 	caption dems.Caption
 }
 
 func noticeFields(c *cluster.Codec, n *notice) {
-	cluster.Integer(c, &n.kind, int(rebooked))
+	cluster.Integer(c, &n.kind, int(dropped))
 	cluster.List(c, &n.parts, dems.MaxOrderItems, 1, func(c *cluster.Codec, p *part) {
 		c.Event(&p.event)
 		cluster.Integer(c, &p.lost, dems.MaxCapacity)
@@ -63,6 +67,9 @@ func noticeFields(c *cluster.Codec, n *notice) {
 	})
 	if n.kind == changed {
 		cluster.Integer(c, &n.aspects, math.MaxUint8)
+	}
+	if n.kind == dropped {
+		cluster.Integer(c, &n.reason, math.MaxUint8)
 	}
 	c.Check(n.kind != noNotice && len(n.parts) > 0, "an empty notice")
 }
@@ -173,6 +180,9 @@ func newsOf(c *dems.Change) (int, func(int) notice) {
 		if c.Archived == nil && wasWaiting(effect, c.Event, c.RemovedDetails) {
 			return newNotice(effect.Customer, removed, part{event: c.Event, caption: captionOf(c.RemovedDetails)})
 		}
+		if isDropped(effect) {
+			return notice{customer: effect.Customer, kind: dropped, parts: []part{{event: effect.Event}}, reason: effect.Reason}
+		}
 		return effectNotice(effect, dems.Booked, fromWaitlist)
 	}
 }
@@ -199,6 +209,12 @@ func wasWaiting(effect *dems.SeatEffect, event dems.EventKey, details *dems.Deta
 	return effect.Reason == dems.ReasonEventRemoved && effect.Event == event && (effect.Outcome == dems.Left || mayBeOffer)
 }
 
+// isDropped reports whether effect ends a waiting-list entry, and nothing else tells the guest. She knows of seats that she
+// has taken in another way, and a removal has its own message.
+func isDropped(effect *dems.SeatEffect) bool {
+	return effect.Outcome == dems.Left && effect.Reason != dems.ReasonOrder && effect.Reason != dems.ReasonEventRemoved
+}
+
 func effectNotice(effect *dems.SeatEffect, wanted dems.Outcome, k kind) notice {
 	if effect.Outcome != wanted {
 		return notice{}
@@ -221,7 +237,7 @@ func captionOf(details *dems.Details) dems.Caption {
 	return details.Caption()
 }
 
-// operationNotices returns the notices for the customers whose tickets the operation itself has changed.
+// operationNotices returns the notices for the customers whose tickets or entries the operation itself has changed.
 func operationNotices(c *dems.Change) []notice {
 	here, lost := part{event: c.Event}, part{event: c.Event, lost: c.Count()}
 	switch {
@@ -231,6 +247,8 @@ func operationNotices(c *dems.Change) []notice {
 		return []notice{newNotice(c.Customer, moved, here, part{event: c.OldEvent, lost: c.Count()})}
 	case c.Op == dems.CancelEvent, c.Op == dems.CancelTicket:
 		return []notice{newNotice(c.Customer, cancelled, lost)}
+	case c.Op == dems.LeaveWaitlist && c.By.Role == dems.Manager: // otherwise she has left it herself, or through a shop
+		return []notice{newNotice(c.Customer, dropped, here)}
 
 	case c.Replaced != nil && c.Replaced.Customer != c.Customer: // a transfer
 		return []notice{newNotice(c.Replaced.Customer, cancelled, lost), newNotice(c.Customer, booked, here)}
@@ -242,7 +260,7 @@ func operationNotices(c *dems.Change) []notice {
 		return []notice{newNotice(c.Customer, moved, here)}
 
 	case c.Op == dems.CancelOrder && c.Outcome == dems.Cancelled:
-		return []notice{droppedNotice(c)}
+		return []notice{droppedItemsNotice(c)}
 	case c.Op == dems.PutOrder && c.Outcome == dems.Booked:
 		return orderNotices(c)
 	}
@@ -253,7 +271,7 @@ func operationNotices(c *dems.Change) []notice {
 func orderNotices(c *dems.Change) (notices []notice) {
 	gained := -int(c.FormerTickets)
 	if c.FormerTickets > 0 && len(c.Dropped) > 0 { // otherwise the dropped seats were only held
-		notices = append(notices, droppedNotice(c))
+		notices = append(notices, droppedItemsNotice(c))
 		for _, item := range c.Dropped {
 			gained += int(item.Seats)
 		}
@@ -273,7 +291,7 @@ func orderNotices(c *dems.Change) (notices []notice) {
 	return append(notices, tickets)
 }
 
-func droppedNotice(c *dems.Change) notice {
+func droppedItemsNotice(c *dems.Change) notice {
 	n := newNotice(c.Customer, cancelled)
 	for _, item := range c.Dropped {
 		n.add(item.Event, item.Seats)

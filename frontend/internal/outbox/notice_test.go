@@ -203,19 +203,43 @@ func TestPreviewOfARemovalCountsTheWaitingList(t *testing.T) {
 func TestFinishedEventsCauseNoMessage(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.do(addEvent("Fair", 9), update("Fair", dems.Details{EndDate: dems.Date{Month: 7, Day: 1}}))
-		w.do(addEvent("Ball", 9), addEvent("Tour", 9), update("Tour", dems.Details{Date: inJuly}), book("bob", "Ball", 1))
+		w.do(addEvent("Ball", 9), book("bob", "Ball", 1))
 		w.do(order("ann", 1, "Gala", "Talk", "Fair"))
 		time.Sleep(150 * 24 * time.Hour) // until the end of May
 		w.start("fe1")
 
 		w.do(book("bob", "Gala", 1), update("Gala", dems.Details{Venue: "Cellar"}))
-		w.do(rebook("Ball", "Tour"))
-		if w.expectNoMail(onceSettled); len(w.tickets("bob", "Tour")) != 1 {
-			w.Error("Bob was not moved to the future event")
+		w.do(rebook("Ball", "Talk"))
+		if w.expectNoMail(onceSettled); len(w.tickets("bob", "Talk")) != 1 {
+			w.Error("Bob was not moved to the other finished event")
 		}
 		w.do(remove("Gala"), dems.Command{Op: dems.RemoveEvent, Event: event("Talk"), Bookings: dems.Archive}, remove("Fair"))
 		w.expect(promptly, "ann: Event cancelled: Fair") // it has begun, but not ended
 	})
+}
+
+func TestGuestsHearOfAMoveFromAFinishedEventToAFutureOne(t *testing.T) {
+	for level, in := range map[string]func(*testing.T, func(*world)){"level 10": inLevel10, "highest level": inWorld} {
+		for name, removal := range map[string]dems.Command{
+			"to a chosen event": rebook("Gala", "Talk"),
+			"within its series": {Op: dems.RemoveEvent, Event: event("Gala"), Bookings: dems.Rebook},
+		} {
+			t.Run(level+", "+name, func(t *testing.T) {
+				in(t, func(w *world) {
+					w.do(book("ann", "Gala", 2), book("bob", "Gala", 1)) // Talk has no room for Bob
+					w.do(update("Talk", dems.Details{Title: "Gala", Date: inJuly}))
+					time.Sleep(150 * 24 * time.Hour) // until the end of May
+					w.start("fe1")
+					w.expectNoMail(promptly)
+
+					w.do(removal)
+					if m := w.expect(promptly, "ann: Your updated tickets: Gala")[0]; len(m.Pictures) != 2 || !strings.Contains(m.Text, "3 July") {
+						w.Errorf("got %d QR codes, want 2 for July in:\n%s", len(m.Pictures), m.Text)
+					}
+				})
+			})
+		}
+	}
 }
 
 func TestGuestsHearOfARemovalThatWasReadOnlyAfterTheEvent(t *testing.T) {

@@ -32,7 +32,7 @@ type standing struct {
 	message.Booking
 	isGone bool // the event has been removed, and Event comes from the notice
 
-	// With the kind changed, these say why a guest without tickets needs the message.
+	// These are read only for a guest without tickets, with the kinds changed and dropped.
 	isWaiting, hasOffer bool
 }
 
@@ -116,6 +116,10 @@ func compose(site message.Site, header message.Header, d *draft, parts []standin
 	case d.kind == removed && first.lost == 0: // the event has been added again, but without its waiting list
 		return site.WaitEnded(header, first.Event)
 	case d.kind == removed: // likewise, so only the loss of the tickets is still true
+	case d.kind == dropped && first.isConcerned(): // she has joined the list again, or has got seats
+		return nil
+	case d.kind == dropped:
+		return site.Dropped(header, first.Event, d.reason)
 	case d.kind == changed && first.isConcerned():
 		switch b := d.beliefAbout(first.event); {
 		case !b.mayDifferFrom(first.Event):
@@ -148,7 +152,7 @@ func (o *Outbox) unfinishedParts(ctx context.Context, n notice) (parts []standin
 		if s.Event, err = o.readEvent(ctx, p.event); err == nil {
 			s.Tickets, err = o.readTickets(ctx, n.customer, p.event)
 		}
-		if err == nil && n.kind == changed && len(s.Tickets) == 0 && o.has(feature.WaitingListMail) {
+		if err == nil && (n.kind == changed || n.kind == dropped) && len(s.Tickets) == 0 && o.has(feature.WaitingListMail) {
 			var schedule dems.Result
 			schedule, err = o.readSchedule(ctx, n.customer)
 			s.isWaiting = slices.ContainsFunc(schedule.Waits, func(w dems.Wait) bool { return w.Event == p.event })
@@ -183,7 +187,7 @@ func (s *standing) mayBeAnother(k kind) bool {
 	case isRemoval: // the next event of a series has the same title
 		return s.Event.Title != s.caption.Title || s.Event.Date != s.caption.Date
 	}
-	hasCaption := s.lost > 0 || k == announcement
+	hasCaption := s.lost > 0 || k == announcement || k == dropped
 	return hasCaption && s.Event.Title != s.caption.Title
 }
 

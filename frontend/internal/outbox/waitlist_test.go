@@ -20,7 +20,10 @@ func (w *world) fillWaitingList() {
 	w.do(catLeaves)
 }
 
-var talkMoves = update("Talk", dems.Details{Date: inJune})
+var (
+	talkMoves = update("Talk", dems.Details{Date: inJune})
+	bobLeaves = dems.Command{Op: dems.LeaveWaitlist, By: guest("bob"), Customer: guest("bob"), Event: event("Talk")}
+)
 
 func TestWaitingListHearsOfAMove(t *testing.T) {
 	for name, test := range map[string]struct {
@@ -29,7 +32,7 @@ func TestWaitingListHearsOfAMove(t *testing.T) {
 	}{
 		"they still wait": {want: []string{"ann: New date: Talk", "bob: New date: Talk"}},
 		"it moves back":   {then: commands{update("Talk", dems.Details{Date: inMay})}},
-		"they give up":    {then: commands{commandFor(dems.LeaveWaitlist, "bob", "Talk"), commandFor(dems.ReleaseHold, "ann", "Talk")}},
+		"they give up":    {then: commands{bobLeaves, commandFor(dems.ReleaseHold, "ann", "Talk")}},
 		"Ann confirms":    {then: commands{book("ann", "Talk", 1)}, want: []string{"ann: Your ticket: Talk", "bob: New date: Talk"}},
 	} {
 		t.Run(name, func(t *testing.T) {

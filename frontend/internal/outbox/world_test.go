@@ -1,6 +1,7 @@
 package outbox_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -118,10 +119,10 @@ func (w *world) change(change cluster.Change) cluster.Changed {
 	return changed
 }
 
-// try executes command as a manager. Unlike do, it tolerates a rejection.
+// try executes command, by default as a manager. Unlike do, it tolerates a rejection.
 func (w *world) try(command dems.Command) dems.Result {
 	w.Helper()
-	command.By, command.Time = manager, time.Now()
+	command.By, command.Time = cmp.Or(command.By, manager), time.Now()
 	execute := w.cluster.Read
 	if command.Op.Mutates() {
 		execute = w.cluster.Do

@@ -246,6 +246,10 @@ func messagesOfEveryWording(s Site) (all []*Message) {
 		all = append(all, s.Tickets(h, Booked, []Booking{{Event: eventIn(key, details)}}))
 	}
 
+	for reason := range causesOfDrop {
+		all = append(all, s.Dropped(h, event, reason))
+	}
+
 	withoutZone := event
 	withoutZone.Zone = ""
 	withAddress := s

@@ -133,6 +133,27 @@ func (s Site) WaitEnded(header Header, event Event) *Message {
 	return p.finish(entry("mail.waitEnded.subject"), event)
 }
 
+var causesOfDrop = map[dems.Reason]wording{
+	0:                          entry("mail.dropped.byOrganiser"),
+	dems.ReasonMonthlyLimit:    entry("mail.dropped.monthlyLimit"),
+	dems.ReasonSalesClosed:     entry("mail.dropped.salesClosed"),
+	dems.ReasonTooManySeats:    entry("mail.dropped.tooManySeats"),
+	dems.ReasonUnknownCategory: entry("mail.dropped.unknownCategory"),
+}
+
+// Dropped returns the message that says that the guest has been taken off the waiting list of event without a seat. reason
+// is zero if a manager has done that.
+func (s Site) Dropped(header Header, event Event, reason dems.Reason) *Message {
+	p := s.newPage(header, entry("mail.dropped.heading"))
+	p.paragraph(entry("mail.dropped.introduction"))
+	if cause, isKnown := causesOfDrop[reason]; isKnown {
+		p.paragraph(cause)
+	}
+	p.event(event)
+	p.buttonTo([]Event{event}, entry("mail.button.allEvents"))
+	return p.finish(entry("mail.dropped.subject"), event)
+}
+
 // Announcement returns a manager's plain text for the guests of event. subject is optional.
 func (s Site) Announcement(header Header, event Event, subject, text string) *Message {
 	subject = oneLine(subject)
