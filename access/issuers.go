@@ -43,8 +43,6 @@ type entry struct {
 	May      []string `json:"may"`      // the roles that its tokens may have; see roles for the default
 	Client   string   `json:"client"`   // the OAuth client ID with which the console signs people in
 	Scope    string   `json:"scope"`    // what the console asks for, separated by spaces; absent: defaultScope
-
-	SharedPrefix bool `json:"sharedPrefix"` // other entries with the same prefix identify the same people
 }
 
 // discovery is the part of a provider's discovery document that is used here.
@@ -98,9 +96,6 @@ func readIssuers(path string, known map[string]*issuer) (map[string]*issuer, err
 		}
 		issuers[e.Issuer] = issuer
 	}
-	if err := separateUsers(issuers); err != nil {
-		return known, fmt.Errorf("%s: %w", path, err)
-	}
 	return issuers, nil
 }
 
@@ -129,7 +124,7 @@ func withoutGoTypes(wrong *json.SemanticError) error {
 		return wrong
 	}
 
-	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "a list in brackets", reflect.Bool: "true or false"}
+	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "a list in brackets"}
 	wanted := cmp.Or(kinds[wrong.GoType.Kind()], "an object in braces")
 	if wrong.JSONPointer == "" {
 		return fmt.Errorf("the file must contain %s", wanted)
@@ -183,7 +178,7 @@ func (e *entry) issuer() (*issuer, error) {
 		return nil, fmt.Errorf("prefix: %q is not the start of a custom user ID; write a city, then C, M, S or D, then a colon, "+
 			`such as "TORC:"`, e.Prefix)
 	}
-	issuer := &issuer{name: e.Issuer, audience: e.Audience, user: e.User, prefix: e.Prefix, sharesPrefix: e.SharedPrefix}
+	issuer := &issuer{name: e.Issuer, audience: e.Audience, user: e.User, prefix: e.Prefix}
 	issuer.signIn = SignIn{Issuer: e.Issuer, Client: e.Client, Scope: cmp.Or(e.Scope, defaultScope), Audience: e.Audience}
 
 	var err error

@@ -42,9 +42,6 @@ type issuer struct {
 	keys     []jose.JSONWebKey
 	signIn   SignIn    // the console offers it only if Client is set
 	provider *provider // nil: the keys are in files
-
-	sharesPrefix    bool     // see entry.SharedPrefix
-	foreignPrefixes []string // those of other issuers that begin with prefix; see separateUsers
 }
 
 // verified is a token whose signature is right, whether or not it is valid now.
@@ -243,7 +240,7 @@ func (i *issuer) userOf(content claims) (dems.UserID, error) {
 		return user, refuse("The token's %s claim does not form a valid user ID with the prefix %s. "+
 			"The part after the colon must be 1 to %d characters from A-Z a-z 0-9 . _ - : |.", i.user, i.prefix, dems.MaxOwnNameBytes)
 	}
-	return user, i.checkOwns(user)
+	return user, nil
 }
 
 // parseExactly is like dems.ParseUserID, but rejects the invisible characters that ParseUserID tolerates in typed

@@ -61,7 +61,7 @@ func (m *mockIssuer) rotate() {
 	m.key.Store(&jose.JSONWebKey{Key: key, KeyID: rand.Text()})
 }
 
-// environment returns the variables that make a front end trust the issuer. Its first key is also that of the other issuers.
+// environment returns the variables that make a front end trust the issuer. Its first key is also that of the issuer "shop".
 func (m *mockIssuer) environment() []string {
 	folder := m.t.TempDir()
 	issuers, root := filepath.Join(folder, "issuers.json"), filepath.Join(folder, "ca.pem")
@@ -69,8 +69,6 @@ func (m *mockIssuer) environment() []string {
 	m.must(err)
 	m.must(os.WriteFile(filepath.Join(folder, "shop.json"), keys, 0o600))
 	m.must(os.WriteFile(issuers, fmt.Appendf(nil, `[{"issuer":%q,"audience":"dems","user":"sub"},
-		{"issuer":"school","keys":"shop.json","audience":"dems","user":"sub","prefix":"TORC:"},
-		{"issuer":"club","keys":"shop.json","audience":"dems","user":"sub","prefix":"TORC:club:"},
 		{"issuer":"shop","keys":"shop.json","audience":"dems","user":"sub"}]`, m.URL), 0o600))
 	m.must(os.WriteFile(root, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: m.Certificate().Raw}), 0o600))
 	return []string{"DEMSD_ISSUERS=" + issuers, "DEMSD_ISSUERS_CA_FILE=" + root}
@@ -127,12 +125,6 @@ func TestTokensOfAProvider(t *testing.T) {
 		expectStatus(manager, t, http.StatusCreated, http.MethodPut, event, `{"capacity":3}`)
 		expectStatus(manager, t, http.StatusOK, http.MethodGet, event, "")
 		expectStatus(manager, t, http.StatusOK, http.MethodGet, c.URL+"/v1/logs/TOR", "")
-	})
-
-	t.Run("one prefix begins another", func(t *testing.T) {
-		expectStatus(issuer.signIn(map[string]any{"iss": "club", "sub": "42"}), t, http.StatusOK, http.MethodGet, identity, "")
-		impostor := issuer.signIn(map[string]any{"iss": "school", "sub": "club:42"})
-		expectStatus(impostor, t, http.StatusUnauthorized, http.MethodGet, identity, "")
 	})
 
 	t.Run("reason in the audit line", func(t *testing.T) {
