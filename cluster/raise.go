@@ -26,7 +26,7 @@ const MaxClosings = 100
 
 // Closings lists the events that are still on sale, and whose sales a raise will close because they are over.
 type Closings struct {
-	Events []ClosingEvent `json:"events"`        // in chronological order
+	Events []ClosingEvent `json:"events"`        // the latest, in chronological order
 	More   bool           `json:"more,omitzero"` // there may be others
 }
 

@@ -6,6 +6,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/ending"
+	"dems/internal/feature"
 )
 
 // EarlierClosing is an event whose sales close earlier after a raise, because the higher level ends it a day earlier.
@@ -34,6 +35,24 @@ func (s *state) EarlierClosings(to cluster.Level, now time.Time) []EarlierClosin
 		}
 	}
 	return closings
+}
+
+// ClosedAsOver returns the events that are over at now and still on sale, and whose sales a raise to the level to closes.
+// It changes nothing.
+func (s *state) ClosedAsOver(to cluster.Level, now time.Time) (events []dems.EventKey) {
+	if !feature.Begins(s.Level(), to, feature.CustomClosing) {
+		return nil
+	}
+
+	rule := ending.RuleAt(to)
+	for _, e := range s.allEvents() {
+		closing := s.closingOf(e, s.endRule())
+		isOpen := closing.IsZero() || now.Before(closing)
+		if isOpen && e.key.ID.IsOwn() && rule.IsOver(e.key.ID, e.shown(), now) {
+			events = append(events, e.key)
+		}
+	}
+	return events
 }
 
 // closingOf returns when the sales of e close under rule, or the zero Time if they never do.

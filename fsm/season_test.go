@@ -256,3 +256,16 @@ func TestIdleClustersKeepTheirDay(t *testing.T) {
 	s.tick(time.Second)
 	s.wantText(isOutdated(s.now), "false")
 }
+
+func TestRaiseListsThePastEventsThatItCloses(t *testing.T) {
+	s := level3Scenario(t)
+	s.mustChange(raiseToLevel(cluster.Level10))
+	past := dems.Date{Year: 18, Month: 5, Day: 10}
+	s.ok(s.event("past", 1, dems.Details{Date: past}), s.event("future", 1, dems.Details{}))
+	s.ok(s.event("closed", 1, dems.Details{Date: past, Closes: s.now.Add(-time.Hour)}))
+
+	want := []dems.EventKey{s.item("past").Event}
+	if got := s.machine.ClosedAsOver(cluster.Level11, s.now); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

@@ -43,7 +43,7 @@ func TestSmallerCapacityStaysAfterTheRaise(t *testing.T) {
 	for _, event := range []string{"seminar/TOR:old", "seminar/TOR:new", "seminar/TOR:imported"} {
 		b.run(cli.ExitDone, "event add "+event+" --capacity 10 --date 2098-03-04 --seats-per-customer 20", "")
 	}
-	b.says(cli.ExitDone, "event add seminar/TOR:old --plan TOR:hall -o json", "", `"capacity":30`)
+	b.says(cli.ExitDone, "event add seminar/TOR:old --plan TOR:hall", "", "30 seats are on sale")
 
 	b.run(cli.ExitDone, "cluster upgrade --yes", "")
 	b.says(cli.ExitDone, "event add seminar/TOR:new --plan TOR:hall -o json", "", `"capacity":10`, `"seatsOffSale":20`)

@@ -449,7 +449,8 @@ func TestLinesOfNDJSONWarnOfWhatEarlierOnesHaveMade(t *testing.T) {
 
 	const event = `{"op":"addEvent","eventType":"seminar","eventID":"TORE040331",`
 	lines := `{"op":"putPlan","planID":"TOR:new","rows":[{"places":"1-20"}]}` + "\n" + event + `"capacity":12}` + "\n" + event + `"plan":"TOR:new"}`
-	newRealBoxOffice(t).says(cli.ExitDone, "import -", lines, "the capacity of 12 is now calculated from the seating plan")
+	newRealBoxOffice(t).says(cli.ExitDone, "import -", lines, "capacity of 12 leaves 8 of 20 seats unsold")
+	newBoxOfficeAtTheFloor(t).says(cli.ExitDone, "import -", lines, "the capacity of 12 is now calculated from the seating plan")
 }
 
 func TestToolsWarnOfWhatAHallDoesToACapacity(t *testing.T) {
@@ -462,7 +463,7 @@ func TestToolsWarnOfWhatAHallDoesToACapacity(t *testing.T) {
 		"--categories ", `,"categories":{"`, "=9,", `":9,"`, "=5", `":5}`, "=10", `":10}`)
 
 	for i, c := range []struct{ before, flags, columns, cells, want string }{
-		{"--capacity 12", "--plan TOR:main", "plan", "TOR:main", "the capacity of 12 is now calculated from the seating plan, so 20 seats are on sale"},
+		{"--capacity 12", "--plan TOR:main", "plan", "TOR:main", "capacity of 12 leaves 8 of 20 seats unsold"},
 		{"--plan TOR:main", "--capacity 12", "capacity", "12", "capacity of 12 leaves 8 of 20 seats unsold"},
 		{"--capacity 9", "--plan TOR:main --capacity 12", "plan,capacity", "TOR:main,12", "leaves 8 of 20 seats unsold"},
 		{"--plan TOR:main --capacity 20", "--categories yard=10", "categories", "yard=10", "leaves 10 of 30 seats unsold"},

@@ -92,7 +92,7 @@ func (g *group) chooseContended(random *rand.Rand) dems.Command {
 	case dems.AddEvent:
 		command.Capacity = 1 + random.Uint32N(maxSeats)
 	case dems.RemoveEvent:
-		policies := [...]dems.BookingPolicy{dems.Rebook, dems.Rebook, dems.CancelBookings, dems.Refuse}
+		policies := [...]dems.BookingPolicy{dems.RebookIfSafe, dems.Rebook, dems.CancelBookings, dems.Refuse}
 		command.Bookings = policies[random.IntN(len(policies))]
 	case dems.CancelEvent, dems.SwapEvent:
 		if recent := g.recent.Load(); recent != nil && random.IntN(2) == 0 {

@@ -181,12 +181,14 @@ func TestMix(t *testing.T) {
 		for range 3000 {
 			command := g.choose(0, random)
 			ops[command.Op]++
-			policies[command.Bookings]++
+			if command.Op == dems.RemoveEvent {
+				policies[command.Bookings]++
+			}
 			if code := dems.DefaultCities().Check(&command); code != dems.OK {
 				t.Fatalf("%+v: %s", command, code)
 			}
 		}
-		if len(ops) != 8 || len(policies) != 3 || len(g.events) != momentsOfGroup*3 {
+		if len(ops) != 8 || len(policies) != 4 || len(g.events) != momentsOfGroup*3 {
 			t.Errorf("%v, %v, %v", ops, policies, g.events)
 		}
 	}

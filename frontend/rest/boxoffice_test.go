@@ -176,7 +176,7 @@ func TestRefusalsNameHolds(t *testing.T) {
 		h := newRESTTest(fake)
 		call := validCalls[operation]
 		if operation == "removeEvent" {
-			call.target += "?bookings=refuse"
+			call.target = "/v1/events/seminar/TORM100519?bookings=refuse"
 		}
 		response, body := send(t, h, call)
 		if !strings.Contains(body, "hold") && !strings.Contains(body, "held") {

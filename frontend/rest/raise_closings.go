@@ -51,8 +51,8 @@ func (o *overview) readClosings(ctx context.Context, at time.Time) (*cluster.Clo
 				continue
 			}
 			if len(closings.Events) == cluster.MaxClosings {
-				closings.More = true
-				return closings, nil
+				// Keep the latest, because an event that is still running under a wrong date is among those.
+				closings.Events, closings.More = closings.Events[1:], true
 			}
 			closings.Events = append(closings.Events, cluster.ClosingEvent{
 				Event: event.Key, Title: event.Body().Title, Date: event.Start().Date,

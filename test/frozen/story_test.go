@@ -108,6 +108,9 @@ func (r *recorder) command(line string) dems.Command {
 	if err != nil {
 		r.t.Fatalf("%s: %v", line, err)
 	}
+	if (command.Op == dems.RemoveEvent || command.Op == dems.PreviewRemoval) && request.Bookings == "" {
+		command.Bookings = dems.Rebook // as a front end sends it below level 11
+	}
 	r.now = r.now.Add(7 * time.Millisecond) // gives each command its own time
 	command.Time = r.now
 	return command

@@ -327,8 +327,8 @@ function plannedRaise({level, at, obstacles = []}) {
  * @param {import('./compare.js').PlannedRaise} raise
  */
 function closingsOf({closings}) {
-  const {events = [], more = false} = closings ?? {};
-  return (events.length > 0 || more) && html`
+  const {events, more} = closings ?? {events: []};
+  return Boolean(events.length > 0 || more) && html`
     <p>The raise closes the sales of events with custom IDs that are over. To keep one on sale, correct its date.</p>
     <ul aria-label="Events whose sales close">
       ${events.map(({event, title, date}) => html`<li>${event} <bdi>${title}</bdi> (${date})</li>`)}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"dems"
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/wait"
@@ -80,13 +81,21 @@ func (f *Floor) logRaise(to cluster.Level) {
 	now := f.Now()
 	var from cluster.Level
 	var closings []fsm.EarlierClosing
-	f.State.View(func(machine *fsm.Machine) { from, closings = machine.Level(), machine.EarlierClosings(to, now) })
+	var past []dems.EventKey
+	f.State.View(func(machine *fsm.Machine) {
+		from = machine.Level()
+		closings = machine.EarlierClosings(to, now)
+		past = machine.ClosedAsOver(to, now)
+	})
 
 	message := "raising the feature level to the lowest that this version serves"
 	if to > cluster.Floor {
 		message = "raising the feature level, because every server has supported the new one for seven days"
 	}
 	f.Logger.Info(message, "from", from, "to", to)
+	for _, event := range past {
+		f.Logger.Info("the raise closes the sales of an event that is over", "event", event.String())
+	}
 	for _, c := range closings {
 		f.Logger.Warn("the raise closes the sales of an event earlier; if its new end is wrong, correct its --end-date "+
 			"with demsctl event add",

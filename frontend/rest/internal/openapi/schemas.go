@@ -196,6 +196,6 @@ func changeNames() string {
 			all = append(all, op.String())
 		}
 	}
-	return fmt.Sprintf("The operation (%s), or a timed change (%s, %s or %s).", strings.Join(all, ", "),
+	return fmt.Sprintf("The operation (%s), or a timed change (%s, %s, %s or %s).", strings.Join(all, ", "),
 		dems.ExpireHold, dems.ExtendOffer, dems.OpenSales, dems.CloseSales)
 }
