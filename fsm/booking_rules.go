@@ -80,8 +80,8 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, r
 	}
 
 	wanted := &r.wanted[0]
-	if len(old) > 0 && !slices.ContainsFunc(wanted.held, func(s typedSeat) bool { return s.name != "" }) {
-		wanted.held = swappedSeats(c, old[0].event, e)
+	if len(old) > 0 {
+		wanted.held = mergeTypes(wanted.held, swappedSeats(c, old[0].event, e))
 	}
 
 	// Nothing has changed so far, and nothing can be rejected from here on. Seats are given up before the new ones are
@@ -119,6 +119,30 @@ func swappedSeats(c *customer, old, next *event) (seats []typedSeat) {
 		seats = append(seats, s)
 	}
 	return seats
+}
+
+// mergeTypes returns the types that the new tickets of a swap get. The seats that the customer was offered keep theirs,
+// and each stands for one of swapped: one of its type, or else one without a type, or else the newest. The rest of
+// swapped pass on their types. offered is no longer than swapped, unless that is empty.
+func mergeTypes(offered, swapped []typedSeat) []typedSeat {
+	isUntyped := ofType("")
+	if !slices.ContainsFunc(swapped, func(s typedSeat) bool { return !isUntyped(s) }) {
+		return offered
+	}
+
+	offered = slices.DeleteFunc(offered, isUntyped)
+	unmatched := 0
+	for _, s := range offered {
+		if _, found := takeSeat(&swapped, ofType(s.name)); !found {
+			unmatched++
+		}
+	}
+	for range unmatched {
+		if _, found := takeSeat(&swapped, isUntyped); !found {
+			swapped = swapped[:len(swapped)-1]
+		}
+	}
+	return append(offered, swapped...)
 }
 
 // wantOf returns a want (a part of a seatRequest) for the given number of seats of e, with the category and the places

@@ -208,6 +208,29 @@ func TestAnOfferHasTheTypesOfItsWait(t *testing.T) {
 	}
 }
 
+func TestASwapOntoAnOfferKeepsTheOtherTypes(t *testing.T) {
+	for _, c := range []struct{ tickets, offer, want string }{
+		{"Adult,Child,Child", "Adult", "Adult, Child, Child"},
+		{"Adult,Child", "Child", "Child, Adult"},
+		{"Adult,Child", ",Child", "Child, Adult"},
+		{",Child", "Adult", "Adult, Child"},
+		{"Adult,Child", "Student", "Student, Adult"},
+		{"Adult,Adult", "Child,Child", "Child, Child"},
+	} {
+		s := level7Scenario(t)
+		s.mustChange(raiseToLevel(cluster.Level11))
+		details := dems.Details{TicketTypes: typesOf("Adult,Child,Student"), OfferSeconds: 600}
+		s.ok(s.event("pan", 3, details), s.seats(dems.BookEvent, "bob", "pan*3"), s.event("lear", 3, details),
+			s.seats(dems.BookEvent, "ann", fmt.Sprint("lear*", typesOf(c.tickets).Len())))
+		for i, name := range strings.Split(c.tickets, ",") {
+			s.ok(s.retype(testManager, uint64(4+i), name)) // bob has the first three
+		}
+
+		s.ok(s.waitFor("ann", c.offer), s.seats(dems.CancelEvent, "bob", "pan"), s.swap("ann", "lear", "pan"))
+		s.wantText(s.bookedTypes("ann"), c.want)
+	}
+}
+
 func TestATicketOutsideOrdersGetsAType(t *testing.T) {
 	s := fullPan(t, 0)
 	code := s.ticketCode("bob", 2)

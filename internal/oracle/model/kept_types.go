@@ -219,23 +219,40 @@ func (c claim) keepHeldTypes(added []dems.Seat) []dems.Seat {
 	return given
 }
 
-// inherited returns the types of seats that are booked outside of orders: those of the offer that they take over, or else
-// those of the swapped tickets, as far as their new event lists them. booked has its places.
+// inherited returns the types of seats that are booked outside of orders: those of the offer that they take over, and then
+// those of the other swapped tickets, as far as their new event lists them. booked has its places.
 func (s State) inherited(booked claim, swapped []ticket) dems.TicketTypes {
 	seats := make([]dems.Seat, booked.seats)
 	for i := range seats {
 		seats[i].Place = booked.place(i)
 	}
 
-	if typesOf(booked.had) != "" {
+	passed := make([]dems.Seat, len(swapped))
+	for i, t := range swapped {
+		if s.find(booked.event).lists(t.kind) {
+			passed[i].TicketType = t.kind
+		}
+	}
+	if typesOf(passed) == "" {
 		handOut(seats, booked.had)
 		return typesOf(seats)
 	}
-	for i, t := range swapped {
-		if s.find(booked.event).lists(t.kind) {
-			seats[i].TicketType = t.kind
+
+	// Each offered type replaces the same type. Those that are too many go: first the empty ones, and then the last.
+	given := without(booked.had, func(one dems.Seat) bool { return one.TicketType == "" })
+	for _, offered := range given {
+		if at := slices.Index(passed, dems.Seat{TicketType: offered.TicketType}); at >= 0 {
+			passed = slices.Delete(passed, at, at+1)
 		}
 	}
+	for len(given)+len(passed) > len(seats) {
+		at := slices.Index(passed, dems.Seat{})
+		if at < 0 {
+			at = len(passed) - 1
+		}
+		passed = slices.Delete(passed, at, at+1)
+	}
+	handOut(seats, slices.Concat(given, passed))
 	return typesOf(seats)
 }
 
