@@ -133,7 +133,7 @@ func (m *Machine) recordCommand(x *execution, position int, command *dems.Comman
 
 	case command.Op.IsInternal():
 		// Its payload may be personal data, which could never be erased from the history.
-		m.recordConsequences(position, applied)
+		m.recordConsequences(m.pending.consequences, position, applied)
 
 	case result.Replayed:
 		// It is a retry, and the first attempt was recorded.
@@ -148,7 +148,9 @@ func (m *Machine) recordCommand(x *execution, position int, command *dems.Comman
 		x.fact.ID.Offset = m.timedFacts + uint32(position)
 		x.fact.Command = *command
 		leaveOutOfHistory(x.fact)
+		consequences := m.pending.consequences // addFact resets them
 		m.addFact(x.fact, applied)
+		m.recordConsequences(consequences, position+1, applied)
 	}
 }
 

@@ -61,7 +61,7 @@ type pendingFact struct {
 	formerTickets uint32            // of the order that a putOrder has updated
 	dropsDrawing  bool              // a putPlan has removed the plan's drawing, explicitly or because it no longer fits
 
-	// consequences are whole facts, for an internal command, which has none of its own; see recordConsequences.
+	// consequences are whole facts. They follow the command's own, if it has one; see recordConsequences.
 	consequences []cluster.Fact
 }
 

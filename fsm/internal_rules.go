@@ -1,6 +1,9 @@
 package fsm
 
-import "dems"
+import (
+	"dems"
+	"dems/cluster"
+)
 
 // An internal operation is a write to the contacts or the outbox. Only front ends can build one. Its parameters are
 // encoded in command.Payload, and may include personal data, so it is not recorded in the history. A command that a
@@ -38,9 +41,9 @@ func (m *Machine) operateInternal(command *dems.Command, result *dems.Result) de
 	return dems.MalformedRequest
 }
 
-// recordConsequences adds the facts for what the internal command at position has done to offers and waiting lists.
-func (m *Machine) recordConsequences(position int, applied *Applied) {
-	facts := m.pending.consequences
+// recordConsequences adds facts, which say what a command has done to offers and waiting lists. The first gets the offset
+// that a command at position would get.
+func (m *Machine) recordConsequences(facts []cluster.Fact, position int, applied *Applied) {
 	for i := range facts {
 		f := &facts[i]
 		f.ID.Offset = m.timedFacts + uint32(position)

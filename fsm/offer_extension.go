@@ -15,6 +15,8 @@ import (
 //
 //   - The offer is about to expire (extendDueOffer).
 //   - Its email is about to be sent, and less than half of its time is left (renewOffer).
+//
+// An extension is taken back if the event no longer leaves room for it (limitOffer).
 
 // longestExtensionStep limits how the extensions of a short offer grow, in milliseconds. They double up to that length,
 // so that even an offer of one second adds only about 300 facts to the history in three days.
@@ -26,7 +28,9 @@ type unsentOffer struct {
 	event       dems.EventKey
 	seconds     uint32 // how long it was meant to last
 	firstExpiry uint64 // before any extension
-	isRefused   bool   // the mail server has refused the guest's address in the last attempt
+	isRefused   bool   // the mail server has refused the guest's address
+	isQueued    bool   // the sender has added a record for it
+	mayBeTold   bool   // an attempt has begun, and is not known to have failed
 }
 
 func unsentOfferFields(c *cluster.Codec, u *unsentOffer) {
@@ -35,6 +39,8 @@ func unsentOfferFields(c *cluster.Codec, u *unsentOffer) {
 	cluster.Integer(c, &u.seconds, 1<<31-1)
 	c.Uint(&u.firstExpiry)
 	c.Flag(&u.isRefused)
+	c.Flag(&u.isQueued)
+	c.Flag(&u.mayBeTold)
 }
 
 func (u unsentOffer) hash() hash { return hashFields(unsentOfferSeed, &u, unsentOfferFields) }
@@ -69,18 +75,89 @@ func (m *Machine) forgetUnsentOffer(number uint64) {
 	}
 }
 
+// noteQueuedOffer notes that the sender has added the record for an offer to customer. Only front ends can read the
+// record's event, but they add the records in the order in which the offers were made.
+func (m *Machine) noteQueuedOffer(customer dems.UserID) {
+	c := m.customer(customer)
+	if c == nil {
+		return
+	}
+
+	var oldest unsentOffer
+	for _, h := range c.holds().All() {
+		if u, isUnsent := m.outbox.offers.Get(h.number); isUnsent && !u.isQueued && (oldest.hold == 0 || u.hold < oldest.hold) {
+			oldest = u
+		}
+	}
+	if oldest.hold != 0 {
+		oldest.isQueued = true
+		m.setUnsentOffer(oldest)
+	}
+}
+
+// forgetUnqueuedOffers ends the extensions of the offers without a record, when mail is stopped. The sender will start
+// again at the end of the feed, so those are never sent.
+func (m *Machine) forgetUnqueuedOffers() {
+	m.reportWork(m.outbox.offers.Len())
+	for _, u := range m.outbox.offers.Values() {
+		if !u.isQueued {
+			m.forgetUnsentOffer(u.hold)
+		}
+	}
+}
+
 // reportOffer applies report. It ignores one about an offer that has ended.
 func (m *Machine) reportOffer(report cluster.OfferReport) {
-	h, _ := m.customer(report.Customer).plainHold(m.eventIfValid(report.Event))
+	e := m.eventIfValid(report.Event)
+	h, _ := m.customer(report.Customer).plainHold(e)
 	u, isUnsent := m.outbox.offers.Get(h.number)
 	switch {
 	case !isUnsent:
+		return
+	case milliseconds(report.Expires) == 0: // the attempt has failed, and has shown nothing about the address
 	case milliseconds(report.Expires) < u.firstExpiry: // the guest has got another offer since the attempt
+		return
 	case report.State == cluster.OfferSettled:
 		m.forgetUnsentOffer(u.hold)
+		return
 	default:
 		u.isRefused = report.State == cluster.OfferRefused
-		m.setUnsentOffer(u)
+	}
+
+	u.mayBeTold = false
+	m.setUnsentOffer(u)
+	m.limitOffer(e, h) // the event may have changed during the attempt
+}
+
+// limitOffers calls limitOffer for each hold of e, whose closing time or start may have changed.
+func (m *Machine) limitOffers(e *event) {
+	if m.outbox.offers.Len() == 0 {
+		return
+	}
+
+	var offers []hold // limitOffer changes e.holds
+	for _, h := range e.holds.All() {
+		if h.offer {
+			offers = append(offers, h)
+		}
+	}
+	for _, h := range offers {
+		m.limitOffer(m.current(e), h)
+	}
+}
+
+// limitOffer takes back as much of the extensions of h as outlasts the sales or the start of e. It leaves a deadline
+// that the guest may have read in her email.
+func (m *Machine) limitOffer(e *event, h hold) {
+	u, isUnsent := m.outbox.offers.Get(h.number)
+	if !isUnsent || u.mayBeTold {
+		return
+	}
+
+	if expires := max(u.firstExpiry, m.latestExpiry(e, u, h.expires)); expires < h.expires {
+		fact := cluster.Fact{Command: dems.Command{Time: instant(m.now.atLeast)}}
+		m.setOfferExpiry(e, h, expires, &fact)
+		m.pending.consequences = append(m.pending.consequences, fact)
 	}
 }
 
@@ -142,6 +219,13 @@ func (m *Machine) renewOffer(command *dems.Command, result *dems.Result) dems.Co
 			m.pending.consequences = append(m.pending.consequences, fact)
 		}
 	}
+
+	// The sender reads the deadline next, and puts it into the email.
+	u, isUnsent := m.outbox.offers.Get(h.number)
+	if c, _ := m.contacts.find(command.Customer); isUnsent && c.isReachable() {
+		u.mayBeTold = true
+		m.setUnsentOffer(u)
+	}
 	result.Outcome = dems.Updated
 	return dems.OK
 }
@@ -180,12 +264,17 @@ func (s *state) earliestStart(e *event) uint64 {
 	return uint64(start) * 60_000
 }
 
-// extendOffer moves the expiry of h to expires, and completes fact. It reports false, and changes nothing, if the guest
-// would gain no time.
+// extendOffer is like setOfferExpiry, but reports false, and changes nothing, if the guest would gain no time.
 func (m *Machine) extendOffer(e *event, h hold, expires uint64, fact *cluster.Fact) bool {
 	if expires <= max(h.expires, m.now.atLeast) {
 		return false
 	}
+	m.setOfferExpiry(e, h, expires, fact)
+	return true
+}
+
+// setOfferExpiry moves the expiry of h to expires, and completes fact.
+func (m *Machine) setOfferExpiry(e *event, h hold, expires uint64, fact *cluster.Fact) {
 	extended := h
 	extended.expires = expires
 
@@ -209,7 +298,6 @@ func (m *Machine) extendOffer(e *event, h hold, expires uint64, fact *cluster.Fa
 	fact.Command.Customer = c.id
 	fact.Command.Event = e.key
 	fact.Result.Holds = []dems.Hold{m.holdView(e, extended)}
-	return true
 }
 
 func (m *Machine) checkUnsentOffers() error {

@@ -46,6 +46,14 @@ func (m *Machine) writeOutbox(command *dems.Command, result *dems.Result) dems.C
 			}
 		}
 	})
+	for _, r := range write.Added {
+		if r.Lane == cluster.UrgentLane {
+			m.noteQueuedOffer(r.Customer)
+		}
+	}
+	if !write.Head.Mode.Collects() {
+		m.forgetUnqueuedOffers()
+	}
 	for _, report := range write.Offers {
 		m.reportOffer(report)
 	}

@@ -156,6 +156,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 	m.closeEvent(state, e)
 
 	m.regroup(e, regrouped)
+	m.limitOffers(e)
 	m.updateWaitlist(e)
 	m.pending.patch = patch
 	result.Event = e.view()

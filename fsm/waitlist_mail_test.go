@@ -68,6 +68,11 @@ func (s scenario) reportOffer(customer string, state cluster.OfferMail) dems.Com
 	return s.writeOutbox(cluster.OutboxWrite{Offers: []cluster.OfferReport{report}})
 }
 
+// failedAttempt reports an attempt that has shown nothing about the address of customer.
+func (s scenario) failedAttempt(customer string) dems.Command {
+	return s.writeOutbox(cluster.OutboxWrite{Offers: []cluster.OfferReport{{Customer: s.user(customer), Event: s.item("pan").Event}}})
+}
+
 func (s scenario) renewal(customer string) dems.Command {
 	return dems.Command{Op: dems.RenewOffer, Customer: s.user(customer), Payload: new(cluster.Append(nil, new(s.item("pan").Event), (*cluster.Codec).Event))}
 }
@@ -174,6 +179,10 @@ func TestHowLongAnUnsentOfferLasts(t *testing.T) {
 		"it is undeliverable":     {after: send(undeliverable), want: hour},
 		"it is refused":           {after: report(cluster.OfferRefused), want: hour},
 		"the fault was not hers":  {after: report(cluster.OfferRefused, cluster.OfferUnsent), want: extended},
+		"it is refused before an outage": {want: hour, after: func(s scenario) {
+			s.ok(s.reportOffer("ann", cluster.OfferRefused))
+			s.ok(s.failedAttempt("ann"))
+		}},
 		"it is corrected": {want: extended, after: func(s scenario) {
 			s.ok(s.reportOffer("ann", cluster.OfferRefused), undeliverable, putAccount("ann", "a@example.org"))
 		}},
@@ -234,6 +243,47 @@ func TestLateMessageRenewsItsOffer(t *testing.T) {
 	s.wantEffects(s.tick(time.Minute), "TORC:ann released expired, TORC:bob held waitlist")
 }
 
+func TestEditShortensAnExtension(t *testing.T) {
+	at := func(hour, minute int) time.Time { return time.Date(2031, 4, 1, hour, minute, 0, 0, time.UTC) }
+	extendedOffer := func(t *testing.T) scenario { // from 13:00 to 14:00
+		s := waitingScenario(t, cluster.Level11, showAt("2031-04-01 20:00"))
+		s.setTimeZone("UTC")
+		s.offerSeat()
+		s.tick(time.Hour)
+		return s
+	}
+	closing := dems.Details{Closes: at(13, 30)}
+
+	for name, test := range map[string]struct {
+		edit dems.Details
+		want time.Time
+	}{
+		"sales close sooner":      {closing, at(13, 30)},
+		"the show starts sooner":  {showAt("2031-04-01 13:20"), at(13, 20)},
+		"before the first expiry": {dems.Details{Closes: at(12, 30)}, at(13, 0)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := extendedOffer(t)
+			s.do(s.event("pan", omitCapacity, test.edit), s.event("lear", 1, dems.Details{}))
+			s.wantText(s.changes(), "0 addEvent  pan, 1 extendOffer ann pan, 2 addEvent  lear")
+			change, _ := factsOf(t, s.last.Facts)[1].Change()
+			s.wantText(change.Expires, test.want.String())
+			s.restart()
+			s.wantText(s.awaitExpiry(), test.want.Sub(at(13, 0)).String())
+		})
+	}
+
+	for state, want := range map[cluster.OfferMail]time.Time{cluster.OfferSettled: at(14, 0), cluster.OfferUnsent: at(13, 30)} {
+		s := extendedOffer(t)
+		s.ok(s.renewal("ann"), s.event("pan", omitCapacity, closing)) // during an attempt
+		s.restart()
+		s.wantText(s.offerTo("ann"), at(14, 0).String())
+		s.ok(s.reportOffer("ann", state))
+		s.ok(s.event("pan", omitCapacity, closing))
+		s.wantText(s.offerTo("ann"), want.String())
+	}
+}
+
 func TestOfferOutlastsAnOutageOfTheWholeCluster(t *testing.T) {
 	s := waitingScenario(t, cluster.Level11, dems.Details{})
 	s.offerSeat()
@@ -265,7 +315,8 @@ func TestWaitingListsAndMailAgainstTheLedger(t *testing.T) {
 			commands := []dems.Command{
 				s.seats(dems.JoinWaitlist, name, "pan*1"), s.seats(dems.JoinWaitlist, name, "pan*1"), s.seats(dems.BookEvent, name, "pan*1"),
 				s.seats(dems.CancelEvent, name, "pan"), putAccount(name, name+"@example.org"), erasure(name), s.renewal(name),
-				s.reportOffer(name, cluster.OfferMail(random.IntN(3))),
+				s.reportOffer(name, cluster.OfferMail(random.IntN(3))), s.failedAttempt(name),
+				s.event("pan", 0, dems.Details{Closes: s.now.Add(time.Duration(1+random.IntN(30)) * time.Minute)}),
 				s.event("pan", 0, dems.Details{Venue: name, Closes: s.now.Add(time.Duration(1+random.IntN(200)) * time.Hour)}),
 			}
 			if choice := random.IntN(len(commands) + 2); choice < len(commands) {

@@ -156,7 +156,7 @@ function deedOf(session, change, key) {
     case 'swapEvent':
       return `${who} swapped ${isHere ? `to ${name(target)}` : `here from ${name(event)}`}${aside(change)}.`;
     case 'extendOffer':
-      return 'An offer was extended, because its email is late.';
+      return 'An offer got a new deadline, because its email is late.';
     case 'openSales':
       return 'Sales opened.';
     case 'closeSales':

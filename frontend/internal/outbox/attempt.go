@@ -160,7 +160,7 @@ func suspicionAfter(result mail.Result, before uint8) uint8 {
 
 // keepOffer postpones an offer that seemed to be answered, because it may have expired instead. Only the feed tells.
 func (d *delivery) keepOffer() {
-	if d.isOffer && d.result.Outcome == mail.NotSent && d.moves[0].Deletes {
+	if d.isOffer && d.result.Outcome == mail.NotSent && len(d.moves) > 0 && d.moves[0].Deletes {
 		d.result = mail.Result{Outcome: mail.Refused, Stage: stagePreparing, Reason: "the change feed could not be read"}
 		d.retryLater()
 	}

@@ -104,7 +104,7 @@ func (ds *deliveries) finish(d *delivery) {
 		ds.index.release(d.draft)
 	}
 
-	if len(d.moves) > 0 {
+	if len(d.moves) > 0 || len(d.reports) > 0 {
 		ds.finished = append(ds.finished, d)
 	} else {
 		ds.all = slices.DeleteFunc(ds.all, func(other *delivery) bool { return other == d })

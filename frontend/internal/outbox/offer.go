@@ -66,16 +66,23 @@ func (o *Outbox) reportsAfter(result mail.Result, made *rendering) []cluster.Off
 		report.State = cluster.OfferSettled
 	case result.Outcome == mail.NotSent: // the attempt has shown nothing
 		return nil
-	case refusesAddress(result):
+	case result.Stage == mail.StageData && result.Code == 0: // the message may have arrived, so its deadline must stand
+		return nil
+	case !refusesAddress(result):
+		// The failure says nothing about the address. Without Expires, the nodes keep what they know about it.
+		report.Expires = time.Time{}
+	case result.Scope == mail.Everybody:
+		// Other guests have got the same reply by now, so it was wrong to blame the address in an earlier attempt.
+		report.State = cluster.OfferUnsent
+	default:
 		report.State = cluster.OfferRefused
 	}
 	return []cluster.OfferReport{report}
 }
 
-// refusesAddress reports whether a message has failed because of its recipient's address or mailbox, and not because
-// mail is failing.
+// refusesAddress reports whether the reply in result, taken alone, puts the fault in the recipient's address or mailbox.
 func refusesAddress(result mail.Result) bool {
-	if result.Scope == mail.Everybody || result.Hint == mail.Greylisted { // greylisting delays good addresses, too
+	if result.Hint == mail.Greylisted { // greylisting delays good addresses, too
 		return false
 	}
 	isRejected := result.Outcome == mail.Refused && result.Stage == mail.StageRecipient && !result.IsTemporary()

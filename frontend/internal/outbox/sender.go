@@ -223,7 +223,9 @@ func (s *sender) save(ctx context.Context, t *table, found collection) error {
 		}
 		results = append(results, d.moves...)
 		reports = append(reports, d.reports...)
-		t.noteResult(d.result)
+		if len(d.moves) > 0 { // otherwise the server is down, which isn't a refusal
+			t.noteResult(d.result)
+		}
 	}
 	// A move does nothing if an earlier one has taken its record, so the more important ones come first.
 	moves := slices.Concat(found.moves, results, x.postponeEdits(maxMoveBytes-sizeOf(results)))

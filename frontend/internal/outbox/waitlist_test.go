@@ -199,3 +199,86 @@ func TestOfferWaitsWhileMailIsPaused(t *testing.T) {
 		w.do(commandFor(dems.BookEvent, "bob", "Talk"))
 	})
 }
+
+func TestOutageAfterARefusalExtendsNothing(t *testing.T) {
+	for name, later := range map[string]mail.Result{"server down": serverDown, "quota": overQuota, "deferral": deferredAtData} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.do(append(bobWaits, shortOffers)...)
+				w.start("fe1")
+				w.respond(unknownDomain, "bob")
+				w.do(catLeaves)
+				w.pass(time.Minute)
+				w.respond(later, everyAddress)
+				w.pass(10 * time.Minute)
+				if expires := w.bobsOffer(); !expires.IsZero() {
+					w.Errorf("the offer lasts until %v", expires)
+				}
+			})
+		})
+	}
+}
+
+func TestStoppingMailKeepsOnlyQueuedOffersWaiting(t *testing.T) {
+	for _, isQueued := range []bool{false, true} {
+		t.Run(fmt.Sprint("queued: ", isQueued), func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.do(append(bobWaits, shortOffers)...)
+				f := w.start("fe1")
+				w.expectNoMail(promptly)
+				w.respond(serverDown, everyAddress)
+				w.cannotReadFeed.Store(!isQueued)
+				w.do(catLeaves)
+				w.expectNoMail(promptly)
+
+				w.must(f.Stop(w.Context(), ""))
+				w.cannotReadFeed.Store(false)
+				w.must(f.Start(w.Context(), outbox.Send))
+				w.pass(15 * time.Minute)
+				if isOpen := !w.bobsOffer().IsZero(); isOpen != isQueued {
+					w.Errorf("the offer is open: %t, but its message was queued: %t", isOpen, isQueued)
+				}
+			})
+		})
+	}
+}
+
+func TestEarlierClosingShortensAnOfferDuringAnOutage(t *testing.T) {
+	for name, result := range map[string]mail.Result{"server down": serverDown, "quota": overQuota} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.do(append(bobWaits, shortOffers)...)
+				w.start("fe1")
+				w.expectNoMail(promptly)
+				w.respond(result, everyAddress)
+				w.do(catLeaves)
+				w.pass(11 * time.Minute)
+
+				closes := time.Now().Add(time.Minute).Truncate(time.Second).UTC()
+				w.do(update("Talk", dems.Details{Closes: closes}))
+				w.expectNoMail(promptly)
+				if expires := w.bobsOffer(); !expires.Equal(closes) {
+					w.Errorf("the offer lasts until %v, want %v", expires, closes)
+				}
+			})
+		})
+	}
+}
+
+// The first guests are blamed for a reply that only later turns out to concern everybody.
+func TestRefusalOfEverybodyExtendsAnOffer(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.do(append(bobWaits, shortOffers)...)
+		w.start("fe1")
+		w.expectNoMail(promptly)
+		w.respond(mail.Result{Outcome: mail.Refused, Stage: mail.StageRecipient, Code: 550}, everyAddress)
+		w.do(catLeaves)
+		w.expectNoMail(promptly)
+		w.fillGala(5)
+		w.do(note("Gala", "Parking"))
+		w.pass(15 * time.Minute)
+		if w.bobsOffer().IsZero() {
+			w.Error("the offer has expired")
+		}
+	})
+}

@@ -17,7 +17,8 @@ import (
 //     or beyond the monthly limit.
 //   - No request that waits fits, and a freed seat goes to the first in line whose request does.
 //   - No hold expires and no list closes early, by the time of the change.
-//   - Only an offer is extended, by at most three days, and not beyond the end of sales or the start.
+//   - Only an offer is extended, by at most three days, and not beyond the end of sales or the start. It is shortened
+//     only if it would outlast one of those.
 //   - An order is as its change says, and never partly there.
 //   - No ticket gets a former number, is checked in twice, or once it is, is cancelled by others than managers.
 //   - A replacement ends an unused ticket of the same seat. From level 4 on, a moved ticket keeps its number.
@@ -122,7 +123,7 @@ func (l *Ledger) open(e *event, now time.Time) {
 	e.mayAwaitOpening = false
 }
 
-// extend applies the extension of an offer.
+// extend applies the extension of an offer, or takes one back.
 func (l *Ledger) extend(e *event, c *dems.Change) {
 	at := e.holdOf(c.Customer, dems.Party{})
 	if at < 0 || !e.customers[c.Customer].holds[at].offer {
@@ -131,11 +132,17 @@ func (l *Ledger) extend(e *event, c *dems.Change) {
 	}
 
 	h := &e.customers[c.Customer].holds[at]
-	gain := c.Expires.Sub(h.expires)
+	former := h.expires
+	gain := c.Expires.Sub(former)
 	h.expires = c.Expires
 	h.gained += gain
 	switch closes := e.details.Closes; {
-	case gain <= 0 || !c.Expires.After(c.Time):
+	case gain < 0:
+		outlastedSales := !closes.IsZero() && former.After(closes)
+		if !outlastedSales && !former.After(e.earliestStart()) {
+			l.objectf("the offer to %s is shortened without a reason", c.Customer)
+		}
+	case gain == 0 || !c.Expires.After(c.Time):
 		l.objectf("the offer to %s gains no time", c.Customer)
 	case h.gained > 3*24*time.Hour:
 		l.objectf("the offer to %s has gained %v", c.Customer, h.gained)
@@ -144,6 +151,12 @@ func (l *Ledger) extend(e *event, c *dems.Change) {
 	case c.Expires.After(e.latestStart()):
 		l.objectf("the offer to %s outlasts the start of %s", c.Customer, e.key)
 	}
+}
+
+// earliestStart returns a time before which e doesn't start, whatever its time zone.
+func (e *event) earliestStart() time.Time {
+	day := e.chronology().Date
+	return time.Date(2000+int(day.Year), time.Month(day.Month), int(day.Day), -14, 0, 0, 0, time.UTC)
 }
 
 // latestStart returns a time by which e has started, whatever its time zone, which changes don't show.
