@@ -152,7 +152,7 @@ const (
 	ExpireHold Timed = "expireHold"
 	CloseSales Timed = "closeSales"
 	OpenSales  Timed = "openSales" // sales opened, and customers on the waiting list got seats
-	// ExtendOffer means that a waiting-list offer lasts longer, because its email could not be sent in time.
+	// ExtendOffer means that a waiting-list offer, whose email could not be sent in time, has a new deadline.
 	ExtendOffer Timed = "extendOffer"
 )
 

@@ -104,8 +104,10 @@ type OutboxWrite struct {
 type OfferReport struct {
 	Customer dems.UserID
 	Event    dems.EventKey
-	Expires  time.Time // as the sender has read it; the report doesn't apply to a later offer
-	State    OfferMail
+	// Expires is as the sender has read it, so that the report doesn't apply to a later offer. It is zero for an attempt
+	// that has failed without showing anything about the address.
+	Expires time.Time
+	State   OfferMail
 }
 
 // OfferMail is the state of an offer's email.
