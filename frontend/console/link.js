@@ -22,7 +22,7 @@ export function takeToken() {
   }
 
   // A mail program may have appended tracking parameters, or the punctuation of a sentence.
-  const [token = ''] = /^[\w.-]*[\w-]/.exec(location.hash.slice(prefix.length)) ?? [];
+  const [token = ''] = /^[^?&]*[\w-]/.exec(location.hash.slice(prefix.length)) ?? [];
   noteTokenLink(token);
   history.replaceState(null, '', location.pathname);
   return token;

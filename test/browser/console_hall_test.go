@@ -197,7 +197,7 @@ func testPageManagersPlaces(t *testing.T, p *consoleProxy) {
 	w.clickOn(calendarEvent)
 	w.click("Seat map")
 	w.fill("#plan", "TOR:main")
-	w.click("Use this plan")
+	w.click("Use this plan, and put all of its seats on sale")
 	w.click("Select whole rows")
 	w.click("Stalls, row B, seat 2, available")
 	w.click("Block 10 seats")

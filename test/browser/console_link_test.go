@@ -47,7 +47,7 @@ func testPageLinks(_ *testing.T, p *consoleProxy) {
 	w.shows("Paste a token")
 	w.goToFragment("events/" + reading)
 	w.waitUntil(`location.hash === '#who'`)
-	w.goToFragment("token=" + visitor)
+	w.goToFragment("token=" + visitor + ".?utm_source=news") // as a newsletter may have changed it
 	w.click("Sign in as " + visitor)
 	w.shows("Sonnets by Candlelight")
 	w.has(1, eventRow)

@@ -158,8 +158,7 @@ func testPageHallAndSeats(_ *testing.T, p *consoleProxy) {
 	w.unfold(ticketingFold)
 	w.fill("#plan", "TOR:main")
 	w.click("Add event")
-	w.shows("has 180 seats")
-	w.lacks("Seats: from 180") // the smaller capacity stays
+	w.shows("Seats: from 180 to the 240 seats in the seating plan") // because the cluster is at level 10
 
 	w.fill("#name", "gala")
 	w.fill("#seats", "200")

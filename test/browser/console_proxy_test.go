@@ -343,6 +343,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"week: drafts", testPageKeepsDrafts},
 		{"week: copy", testPageCopiesEvent},
 		{"week: whom to tell", testPageSaysWhomToTell},
+		{"week: closing time", testPageMovesClosingTime},
 		{"week: links", testPageShowsWhereLinksLead},
 		{"week: no sign-in", testPageWithoutSignIn},
 		{"guide", testPageGuide},

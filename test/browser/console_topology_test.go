@@ -45,7 +45,9 @@ func testPageOffersUpgrade(_ *testing.T, p *consoleProxy) {
 	w.shows("node n3 runs <an old version>")
 	w.has(0, "[data-do=upgrade]")
 
-	showLevels(next-1, fmt.Sprintf(`"raise":{"level":%d,"at":"2031-05-08T12:00:00Z"},`, next), next, next, next)
+	const closings = `"closings":{"events":[{"event":"play/TOR:lear","title":"Lear","date":"2024-05-10"}]}`
+	showLevels(next-1, fmt.Sprintf(`"raise":{"level":%d,"at":"2031-05-08T12:00:00Z",%s},`, next, closings), next, next, next)
+	w.showsIn("[aria-label='Events whose sales close']", "play/TOR:lear")
 	w.shows("An upgrade is available.")
 	w.has(1, `[role=status] time[datetime="2031-05-08T12:00:00Z"]`)
 	w.auditView("upgrade")

@@ -13,6 +13,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/cluster"
 	"dems/frontend/rest"
 	"dems/test/internal/harness"
 )
@@ -96,7 +97,7 @@ func testPageCopiesEvent(t *testing.T, p *consoleProxy) {
 // testPageSaysWhomToTell postpones a free event, and then removes it. One guest is moved, one loses a seat, and one was
 // waiting. The site sends no email, so the page lists the people whom the manager has to tell.
 func testPageSaysWhomToTell(_ *testing.T, p *consoleProxy) {
-	p.stageConcerts(eventFields{"capacity": 2, "opens": "2020-01-01T12:00:00Z", "closes": "2033-05-01T12:00:00Z"})
+	p.stageConcerts(eventFields{"capacity": 2})
 	p.putEvent(otherConcert, eventFields{"capacity": 1, "date": "2033-05-28"})
 	p.book("TORC:moved", concert)
 	p.book("TORC:cancelled", concert)
@@ -106,17 +107,10 @@ func testPageSaysWhomToTell(_ *testing.T, p *consoleProxy) {
 
 	w.click("Postpone")
 	w.showsIn("[data-key=effect]", "sends no emails")
-	w.fill("#date", "2021-05-21") // sales would have closed long ago
-	w.click("Save the new date")
-	w.showsIn(outcomeNote, "Sales close")
-	p.expectEvent(concert, `"closes":"2033-05-01T12:00:00Z"`)
-
 	w.fill("#date", "2033-05-21")
-	w.has(1, "[data-key='closes moves']")
 	w.auditLayouts("week-postpone", ".side", phoneWidth)
 	w.click("Save the new date")
 	w.showsIn(outcomeNote, "“Who has booked” and those on the waiting list")
-	p.expectEvent(concert, `"closes":"2033-05-02T12:00:00Z"`)
 
 	w.click(removeEventButton)
 	w.moveBookingsTo(otherConcert)
@@ -128,6 +122,32 @@ func testPageSaysWhomToTell(_ *testing.T, p *consoleProxy) {
 	w.showsIn("[data-key=also]", "TORC:waiting")
 	w.lacks("refund")
 	w.auditLayouts("week-removed", ".side", phoneWidth)
+}
+
+// testPageMovesClosingTime postpones an event with a closing time, which moves along only from level 11 on.
+func testPageMovesClosingTime(t *testing.T, p *consoleProxy) {
+	p.stageConcerts(eventFields{"opens": "2020-01-01T12:00:00Z", "closes": "2033-05-01T12:00:00Z"})
+	postpone := func(date string) *window {
+		w := p.open(clerk, phoneWidth)
+		w.clickOn(concertEntry)
+		w.click("Postpone")
+		w.fill("#date", date)
+		return w
+	}
+	postpone("2033-05-21").has(1, "[data-key='note closes']")
+
+	_, err := p.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise})
+	harness.MustSucceed(t, err)
+	w := postpone("2021-05-21") // sales would have closed long ago
+	w.has(1, "[data-key='closes moves']")
+	w.click("Save the new date")
+	w.showsIn(outcomeNote, "Change “Sales close” too")
+	p.expectEvent(concert, `"closes":"2033-05-01T12:00:00Z"`)
+
+	w.fill("#date", "2033-05-21") // a day later than before
+	w.click("Save the new date")
+	w.showsIn(outcomeNote, "Event rescheduled")
+	p.expectEvent(concert, `"closes":"2033-05-02T12:00:00Z"`)
 }
 
 // testPageShowsWhereLinksLead checks the button for buying tickets to a paid event, which leads to the first valid link
