@@ -103,12 +103,12 @@ func TestPreviewsPromiseNoMessageAboutTheSpellingOfAVenue(t *testing.T) {
 	}
 }
 
-func TestOnlyAPostponementOfAFinishedEventPromisesMessages(t *testing.T) {
+func TestFinishedEventPromisesMessagesOnlyAboutAFutureDate(t *testing.T) {
 	d := newWaitingList(t)
 	d.run("event add seminar/TOR:next --date 2099-12-31 --capacity 9")
 	d.run("event add seminar/TOR:a --date 2020-01-01")
 
-	d.expect("event remove seminar/TOR:a --to seminar/TOR:next --dry-run", "nobody will get a message", "future date")
+	d.expect("event remove seminar/TOR:a --to seminar/TOR:next --dry-run", "moved to a future event", "nobody")
 	d.expect("event add seminar/TOR:a --date 2099-12-31 --dry-run", "1 guest will get a message", "nobody")
 }
 
