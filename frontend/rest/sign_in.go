@@ -195,6 +195,7 @@ func (s *signInRoutes) issue(ctx context.Context, x *exchange) error {
 	}
 	if body.DryRun {
 		x.auditFields = append(x.auditFields, "dryRun", true)
+		x.status = http.StatusAccepted // so that a client can rely on a token whenever the status is 200
 	} else {
 		granted.Token, granted.Expires, err = s.service.Issue(ctx, account, proof)
 	}

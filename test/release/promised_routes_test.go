@@ -22,6 +22,10 @@ func TestPromisedRoutes(t *testing.T) {
 	}
 
 	promised, offered := compareRoutes(t, readReleased(t, "frontend/rest/openapi.json"), string(served))
+	// The changelog lists this break: from level 11 on, a removal that omits bookings is guarded.
+	for _, route := range []string{"delete /v1/events/{eventType}/{eventID}", "get /v1/events/{eventType}/{eventID}/removal"} {
+		delete(promised, route+" parameters bookings schema default rebook")
+	}
 	expectKept(t, promised, offered, "error 409 content application/problem+json schema properties code enum event_full")
 }
 

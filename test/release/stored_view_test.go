@@ -118,6 +118,8 @@ func (v *viewer) mask(value any) {
 	case map[string]any:
 		// This is the position in the log at which a response was read. Elections and registrations add entries.
 		delete(value, "sequence")
+		// This shows a flag of the front end, whose default has changed.
+		delete(value, "noPaidHolds")
 		// An error is identified by its code. The wording may change.
 		if kind, _ := value["type"].(string); strings.HasPrefix(kind, "urn:dems:error:") {
 			delete(value, "title")

@@ -325,7 +325,8 @@ export class Session {
     // A cluster without a setting that closes sales books events of any date, which tutorials and tests rely on. A day
     // after its end, the programme no longer lists such an event, so only somebody who looks for it can book it.
     const {closeAtEnd, closeWhenOver, closeCustomWhenOver} = this.settings.value ?? {};
-    const mayClose = closeAtEnd || closeWhenOver || (closeCustomWhenOver && isOwn(event.eventID)) || !this.registry.value;
+    const hasSetting = closeAtEnd || closeWhenOver || (closeCustomWhenOver && isOwn(event.eventID));
+    const mayClose = hasSetting || !this.registry.value;
     const isEnded = this.hasEnded(event) && (mayClose || !this.hasEnded(event, now - dayLength));
     return isEnded ? 'closed' : salesAt(event, now);
   }
