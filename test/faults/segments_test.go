@@ -136,7 +136,7 @@ func TestHistoryOverALifetime(t *testing.T) {
 	tr.WaitFor(20)
 
 	c.Crash()
-	c.ExpectLevel(harness.HighestLevel)
+	c.ExpectLevel(int(cluster.Floor))
 	fillSegments(&c.Cluster)
 	expectEqualSegments(&c.Cluster, someSegments)
 
