@@ -48,8 +48,6 @@ type encoder interface {
 	write(cells []string) error
 	// finish completes the file.
 	finish() error
-	// release frees temporary files.
-	release()
 }
 
 // newEncoder writes the header of a table. Release the result even after an error.
@@ -247,9 +245,6 @@ func (w *Writer) Finish() error {
 // Close frees temporary files.
 func (w *Writer) Close() {
 	w.waiting.close()
-	if w.target != nil {
-		w.target.release()
-	}
 }
 
 // isImplied reports whether the value of p follows from the rest of the row, so that it needs no column.
@@ -380,4 +375,3 @@ func csvCell(text string) string {
 }
 
 func (w *csvWriter) finish() error { return w.Flush() }
-func (w *csvWriter) release()      {}

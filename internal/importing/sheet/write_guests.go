@@ -24,7 +24,6 @@ func WriteGuests(target io.Writer, format Format, event *dems.EventBody, guests 
 	}
 
 	table, err := newEncoder(target, format, "Guests", columns, excelize.TotalRows)
-	defer table.release()
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,6 @@ func WriteWaitlist(target io.Writer, format Format, event *dems.EventBody, guest
 	}
 
 	table, err := newEncoder(target, format, "Waiting list", columns, excelize.TotalRows)
-	defer table.release()
 	if err != nil {
 		return err
 	}

@@ -2,11 +2,12 @@ package sheet
 
 import (
 	"archive/zip"
+	"bufio"
 	"bytes"
+	"encoding/xml"
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -14,61 +15,37 @@ import (
 	"github.com/xuri/excelize/v2"
 )
 
-// workbookWriter writes text as cells of the type text, which no spreadsheet computes. A table that
-// is longer than a sheet continues in another.
+// workbookWriter writes text as cells of the type text, which no spreadsheet computes. A table that is longer than a sheet
+// continues in another. It keeps the compressed file in memory, so that an error leaves the target untouched.
+//
+// It doesn't use the writer of excelize, which looks up methods by reflection. The linker would then keep every method of
+// the program, and demsd would be 9 MB larger.
 type workbookWriter struct {
-	target  io.Writer
-	file    *excelize.File
-	title   string
-	columns []outputColumn
-
-	textStyle    int
+	target       io.Writer
+	title        string
+	columns      []outputColumn
 	rowsPerSheet int
-	stream       *excelize.StreamWriter
-	sheets, row  int
-	pause        func() // is called regularly while the file is compressed
+
+	file        bytes.Buffer
+	archive     *zip.Writer
+	sheet       *bufio.Writer // of the current sheet; it keeps the first error for Flush
+	sheets, row int
 }
 
-func newWorkbookWriter(
-	target io.Writer, title string, columns []outputColumn, rowsPerSheet int, options ...excelize.Options,
-) (*workbookWriter, error) {
-	const textFormat = 49 // with it a cell stays text when somebody edits it
-
-	w := &workbookWriter{
-		target: target, file: excelize.NewFile(options...), title: title, columns: columns, rowsPerSheet: rowsPerSheet, pause: func() {},
-	}
-	w.file.SetZipWriter(func(buffer io.Writer) excelize.ZipWriter { return underscoreArchive{zip.NewWriter(buffer), w.pause} })
-
-	err := w.file.SetAppProps(&excelize.AppProperties{Application: application})
-	if err == nil {
-		w.textStyle, err = w.file.NewStyle(&excelize.Style{NumFmt: textFormat})
-	}
-	if err == nil {
-		err = w.file.SetSheetName(w.file.GetSheetName(0), title)
-	}
-	if err == nil {
-		err = w.startSheet()
-	}
-	return w, err
+func newWorkbookWriter(target io.Writer, title string, columns []outputColumn, rowsPerSheet int) (*workbookWriter, error) {
+	w := &workbookWriter{target: target, title: title, columns: columns, rowsPerSheet: rowsPerSheet}
+	w.archive = zip.NewWriter(&w.file)
+	return w, w.startSheet()
 }
 
-func (w *workbookWriter) startSheet() (err error) {
+func (w *workbookWriter) startSheet() error {
 	w.sheets++
-	name := w.title
-	if w.sheets > 1 {
-		name = fmt.Sprintf("%s %d", w.title, w.sheets)
-		_, err = w.file.NewSheet(name)
-	}
-
-	if err == nil {
-		w.stream, err = w.file.NewStreamWriter(name)
-	}
-	if err == nil {
-		err = w.stream.SetColWidth(1, len(w.columns), 20)
-	}
+	part, err := w.archive.Create(fmt.Sprintf("xl/worksheets/sheet%d.xml", w.sheets))
 	if err != nil {
 		return err
 	}
+	w.sheet = bufio.NewWriter(part)
+	fmt.Fprintf(w.sheet, sheetHead, len(w.columns))
 
 	headings := make([]any, len(w.columns))
 	for i, c := range w.columns {
@@ -79,7 +56,12 @@ func (w *workbookWriter) startSheet() (err error) {
 	return w.writeValues(headings)
 }
 
-// ExceedsCell reports whether text is too long for a cell of a workbook. excelize would silently truncate it.
+func (w *workbookWriter) endSheet() error {
+	fmt.Fprint(w.sheet, sheetTail)
+	return w.sheet.Flush()
+}
+
+// ExceedsCell reports whether text is too long for a cell of a workbook.
 func ExceedsCell(text string) bool {
 	return len(text) > excelize.TotalCellChars && len(utf16.Encode([]rune(text))) > excelize.TotalCellChars
 }
@@ -99,10 +81,10 @@ func (w *workbookWriter) write(cells []string) error {
 	return w.writeValues(values)
 }
 
-// writeValues adds a row of strings, numbers and nils. It overwrites values.
+// writeValues adds a row of strings, numbers and nils.
 func (w *workbookWriter) writeValues(values []any) error {
 	if w.row == w.rowsPerSheet {
-		if err := w.stream.Flush(); err != nil {
+		if err := w.endSheet(); err != nil {
 			return err
 		}
 		if err := w.startSheet(); err != nil {
@@ -110,67 +92,59 @@ func (w *workbookWriter) writeValues(values []any) error {
 		}
 	}
 
+	w.row++
+	fmt.Fprintf(w.sheet, `<row r="%d">`, w.row)
 	for i, value := range values {
+		name, err := excelize.CoordinatesToCellName(i+1, w.row)
+		if err != nil {
+			return err
+		}
+
 		switch text, isText := value.(string); {
-		case isText && text == "":
-			values[i] = nil // a spreadsheet would count an empty text as a filled cell
+		case value == nil, value == "": // a spreadsheet would count an empty text as a filled cell
 		case isText:
-			values[i] = excelize.Cell{StyleID: w.textStyle, Value: escapeCell(text)}
+			fmt.Fprintf(w.sheet, `<c r="%s" s="1" t="inlineStr"><is><t xml:space="preserve">%s</t></is></c>`, name, escapeCell(text))
+		default:
+			fmt.Fprintf(w.sheet, `<c r="%s"><v>%v</v></c>`, name, value)
 		}
 	}
-
-	w.row++
-	return w.stream.SetRow("A"+strconv.Itoa(w.row), values)
+	_, err := w.sheet.WriteString("</row>")
+	return err
 }
 
 func (w *workbookWriter) finish() error {
-	if err := w.stream.Flush(); err != nil {
+	if err := w.endSheet(); err != nil {
 		return err
 	}
-	return w.file.Write(w.target)
+
+	for _, part := range workbookParts(w.title, w.sheets) {
+		content, err := w.archive.Create(part.name)
+		if err != nil {
+			return err
+		}
+		if _, err := io.WriteString(content, xml.Header+part.text); err != nil {
+			return err
+		}
+	}
+
+	if err := w.archive.Close(); err != nil {
+		return err
+	}
+	_, err := w.file.WriteTo(w.target)
+	return err
 }
 
-func (w *workbookWriter) release() { _ = w.file.Close() }
-
-// In a workbook _x0041_ stands for A, so text that looks like it must be escaped. The escaping of excelize drops
-// _xD800_ and changes _x0041_x0042_. So escapeCell does the escaping, and hides all underscores from excelize as a
-// control character that no event has. underscoreArchive restores them.
-const hiddenUnderscore = "\x7f"
-
+// In a workbook, _x0041_ stands for A. So text that looks like that must be escaped, as must what XML cannot contain.
 var (
 	escapeStart = regexp.MustCompile(`_(x[0-9A-Fa-f]{4})`)
-	notInXML    = strings.NewReplacer("\ufffe", "_xFFFE_", "\uffff", "_xFFFF_")
+	notInXML    = regexp.MustCompile(`[\x00-\x08\x0b\x0c\x0e-\x1f\x{fffe}\x{ffff}]`)
 )
 
 func escapeCell(text string) string {
-	if strings.Contains(text, "_x") {
-		text = escapeStart.ReplaceAllString(text, "_x005F_$1")
-	}
-	return strings.ReplaceAll(notInXML.Replace(text), "_", hiddenUnderscore)
-}
+	text = escapeStart.ReplaceAllString(text, "_x005F_$1")
+	text = notInXML.ReplaceAllStringFunc(text, func(match string) string { return fmt.Sprintf("_x%04X_", []rune(match)[0]) })
 
-type underscoreArchive struct {
-	*zip.Writer
-	pause func()
-}
-
-func (a underscoreArchive) Create(name string) (io.Writer, error) {
-	part, err := a.Writer.Create(name)
-	return underscoreWriter{part, a.pause}, err
-}
-
-type underscoreWriter struct {
-	part  io.Writer
-	pause func()
-}
-
-// Write works in pieces, because data can be a whole sheet.
-func (w underscoreWriter) Write(data []byte) (int, error) {
-	for piece := range slices.Chunk(data, 32<<10) {
-		if _, err := w.part.Write(bytes.ReplaceAll(piece, []byte(hiddenUnderscore), []byte("_"))); err != nil {
-			return 0, err
-		}
-		w.pause()
-	}
-	return len(data), nil
+	var escaped strings.Builder
+	_ = xml.EscapeText(&escaped, []byte(text)) // a strings.Builder never fails
+	return escaped.String()
 }

@@ -34,8 +34,8 @@ const (
 	addressesAtOnce = cluster.MaxQueries / 2
 )
 
-// These limit a table that becomes a workbook. They allow for a list of 100,000 tickets. The workbook's XML is built in
-// memory, from the text and about 60 bytes for each cell, so it needs no more than an import.
+// These limit a table that becomes a workbook. They allow for a list of 100,000 tickets. The table and the compressed
+// workbook are both in memory, which is no more than an import needs.
 const (
 	maxTableBytes = 20 << 20
 	maxTableCells = 1_200_000
