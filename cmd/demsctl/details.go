@@ -167,8 +167,10 @@ func checkDateInID(c *dems.Command) error {
 	if c.Event.ID.IsOwn() || !moved.ID.Date.Valid() || moved == c.Event {
 		return nil
 	}
-	return dems.Errorf(dems.MalformedRequest, "%s For example:\n  demsctl event add %s --capacity SEATS\n"+
-		"  demsctl event remove %s --bookings rebook --to %[2]s", field.FixedDateAdvice(c.Event.ID), moved, c.Event)
+	// The removal has no --bookings, so that it is rejected if the new event can't take every paid ticket.
+	return dems.Errorf(dems.MalformedRequest, "%s Give it all the details that demsctl event show lists, such as --paid and "+
+		"--categories. The waiting list is not moved. For example:\n  demsctl event add %s --if-absent --capacity SEATS\n"+
+		"  demsctl event remove %s --to %[2]s", field.FixedDateAdvice(c.Event.ID), moved, c.Event)
 }
 
 // readCondition parses --if-revision and --if-absent of an event or an order.

@@ -66,6 +66,18 @@ func TestClosingTimeMovesAfterTheRaise(t *testing.T) {
 	b.compareDryRun("event,date\nseminar/TOR:talk,2097-12-01\n")
 }
 
+func TestListsShowTheTypeOfASingleSeat(t *testing.T) {
+	t.Parallel()
+	b := newRealBoxOffice(t)
+	b.run(cli.ExitDone, "event add seminar/TOR:a --capacity 1 --date 2098-03-04 --ticket-types Adult,Student", "")
+	b.run(cli.ExitDone, "book --customer TORC:ann seminar/TOR:a", "")
+	b.says(cli.ExitDone, "waitlist join seminar/TOR:a --customer TORC:bob --ticket-types Student", "", "Student")
+	b.says(cli.ExitDone, "waitlist list seminar/TOR:a", "", "type Student")
+
+	b.run(cli.ExitDone, "cancel --customer TORC:ann seminar/TOR:a", "")
+	b.says(cli.ExitDone, "event bookings seminar/TOR:a", "", "TORC:bob", "Student")
+}
+
 func TestStatusListsTheEventsThatTheRaiseCloses(t *testing.T) {
 	t.Parallel()
 	b := newBoxOfficeAtTheFloor(t)

@@ -212,7 +212,7 @@ func ticketsOf(booking *dems.BookingBody) []dems.TicketBody {
 // needsTickets reports whether booking's tickets are worth listing: it is not a plain single seat, or has been used.
 func needsTickets(booking dems.BookingBody) bool {
 	isCheckedIn := func(ticket dems.TicketBody) bool { return !ticket.CheckedIn.IsZero() }
-	return !cli.IsPlain(booking.Party) || slices.ContainsFunc(ticketsOf(&booking), isCheckedIn)
+	return !cli.IsPlain(booking.Party) || booking.TicketType != "" || slices.ContainsFunc(ticketsOf(&booking), isCheckedIn)
 }
 
 // writeGuests prints a page of a guest list or of the holds, a line for each seat.

@@ -38,10 +38,10 @@ func Labelled(label string) string {
 	return ", label " + label
 }
 
-// IsPlain reports whether party is a single unnumbered seat with no category or order. Output doesn't describe such a
-// party, because it is the default.
+// IsPlain reports whether party is a single unnumbered seat with no category, order or ticket type. Output doesn't
+// describe such a party, because it is the default.
 func IsPlain(party dems.Party) bool {
-	return party.Count() == 1 && party.Category == "" && party.OrderID == "" && party.Places == ""
+	return party.Count() == 1 && party.Category == "" && party.OrderID == "" && party.Places == "" && party.TicketTypes == ""
 }
 
 // DescribeParty returns a description such as "2 seats in stalls, order cart-7", or "" if IsPlain(party).

@@ -327,7 +327,7 @@ func (m *dayMatcher) decideSimilar(w *wish, events []*event, contested bool) {
 		m.refuseContested(w, "are similar to", e)
 	case inOtherSlot:
 		m.refuseTitle(w, "other slot", fmt.Sprintf("this row (%s) is similar to %s, but %s: pass --similar add, "+
-			"and then remove that event with --bookings rebook --to the new one", w, e, cannotMove))
+			"and then remove that event with --to the new one", w, e, cannotMove))
 	default:
 		m.claim(w, e.Key)
 	}
