@@ -163,7 +163,7 @@ func TestArchiveFollowsTheLifeOfACluster(t *testing.T) {
 		s.add("n2")
 		s.sealSegments(3)
 		got := v.expectRecoveryOfCurrentState()
-		if got.Level != cluster.MaxLevel || got.Coverage.Segments < 3 || len(backup.Level1Logs(&got.History)) == 0 {
+		if got.Level != cluster.Floor || got.Coverage.Segments < 3 || len(backup.Level1Logs(&got.History)) == 0 {
 			s.t.Errorf("level %d, with %+v", got.Level, got.History)
 		}
 

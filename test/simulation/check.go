@@ -202,6 +202,9 @@ func (r *replay) checkOrdered(a *answer) error {
 // outcome identifies a command and its result, whenever it was sent.
 func outcome(command dems.Command, result dems.Result) string {
 	command.Time, result.Replayed = time.Time{}, false
+	if command.OmitsPolicy() {
+		command.Bookings = dems.Rebook // as the log has it below level 11, and the history always
+	}
 	return jsonOf(command) + string(encode(result))
 }
 

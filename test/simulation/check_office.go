@@ -10,6 +10,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 	"dems/internal/oracle/ledger"
 )
 
@@ -94,7 +95,8 @@ func (r *replay) checkFact(fact *cluster.Fact, now time.Time) error {
 	op, event := fact.Command.Op, refusedItem(fact).Event
 	window := r.ledger.Event(event).Body().Details
 	hasClosed := !window.Closes.IsZero() && !now.Before(window.Closes)
-	hasEnded := r.closesWhenOver && r.ledger.IsOver(r.ledger.Event(event))
+	closesCustom := event.ID.IsOwn() && feature.Has(r.machine.Level(), feature.CustomClosing) // no operator turns it off
+	hasEnded := (r.closesWhenOver || closesCustom) && r.ledger.IsOver(r.ledger.Event(event))
 	isAlone := len(fact.Command.OrderItems()) <= 1 // else the other items count towards the limit, too
 	switch code := fact.Result.Code; {
 	case code == dems.SalesClosed && window.Opens.IsZero() && !hasClosed && !hasEnded:

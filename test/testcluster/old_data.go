@@ -16,6 +16,7 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 	"dems/internal/stored/segment"
 	"dems/node"
 	"dems/node/election"
@@ -134,6 +135,9 @@ func (o *OldData) Try(command dems.Command) dems.Result {
 	o.c.t.Helper()
 	if command.Time.IsZero() {
 		command.Time = now()
+	}
+	if command.OmitsPolicy() && !feature.Has(o.Machine.Level(), feature.GuardedRemovals) {
+		command.Bookings = dems.Rebook // as a front end sends it
 	}
 
 	o.batches++
