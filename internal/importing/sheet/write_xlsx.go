@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
+	"unicode/utf8"
 
 	"github.com/xuri/excelize/v2"
 )
@@ -135,16 +136,30 @@ func (w *workbookWriter) finish() error {
 }
 
 // In a workbook, _x0041_ stands for A. So text that looks like that must be escaped, as must what XML cannot contain.
-var (
-	escapeStart = regexp.MustCompile(`_(x[0-9A-Fa-f]{4})`)
-	notInXML    = regexp.MustCompile(`[\x00-\x08\x0b\x0c\x0e-\x1f\x{fffe}\x{ffff}]`)
-)
+var escapeStart = regexp.MustCompile(`_(x[0-9A-Fa-f]{4})`)
 
 func escapeCell(text string) string {
-	text = escapeStart.ReplaceAllString(text, "_x005F_$1")
-	text = notInXML.ReplaceAllStringFunc(text, func(match string) string { return fmt.Sprintf("_x%04X_", []rune(match)[0]) })
+	if strings.Contains(text, "_x") { // most cells don't, and the regular expression is slow
+		text = escapeStart.ReplaceAllString(text, "_x005F_$1")
+	}
+
+	legal := make([]byte, 0, len(text))
+	for _, r := range text {
+		if isXMLCharacter(r) {
+			legal = utf8.AppendRune(legal, r)
+		} else {
+			legal = fmt.Appendf(legal, "_x%04X_", r)
+		}
+	}
 
 	var escaped strings.Builder
-	_ = xml.EscapeText(&escaped, []byte(text)) // a strings.Builder never fails
+	_ = xml.EscapeText(&escaped, legal) // a strings.Builder never fails
 	return escaped.String()
+}
+
+func isXMLCharacter(r rune) bool {
+	if r < ' ' {
+		return r == '\t' || r == '\n' || r == '\r'
+	}
+	return r != 0xfffe && r != 0xffff
 }
