@@ -256,10 +256,8 @@ func (s *state) earliestStart(e *event) uint64 {
 	local := time.Date(2000+int(date.Year), time.Month(date.Month), int(date.Day), hour, minute, 0, 0, time.UTC).Unix() / 60
 
 	start := local - cluster.MaxOffset
-	for _, zone := range s.catalogue.zones {
-		if offsets := s.catalogue.offsetsOf(zone.Zone); zone.City == e.key.ID.City && len(offsets.Periods) > 0 {
-			start = offsets.MomentOf(local)
-		}
+	if offsets, _ := s.catalogue.offsetsIn(e.key.ID.City); len(offsets.Periods) > 0 {
+		start = offsets.MomentOf(local)
 	}
 	return uint64(start) * 60_000
 }
