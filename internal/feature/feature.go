@@ -99,8 +99,6 @@ const (
 	SpentProofs
 	// Countdown means that a node's status reports its wait for the automatic raise. It depends only on the protocol.
 	Countdown
-	// TaggedFields means that commands and stored records can have a list of tagged fields.
-	TaggedFields
 	// GuardedRemovals means that a removal which doesn't say what happens to the bookings is rejected if rebooking would
 	// cancel a paid ticket, move a used one, or move the guests of an event with a custom ID that is over.
 	GuardedRemovals
@@ -134,9 +132,7 @@ var levels = [...]uint8{
 	ShowEnds: 8, OverLimit: 8, TicketSearch: 8, LooseSearch: 8,
 	OfflineDoors: 9, LateScans: 9, OneEnd: 9, SkippedNumbers: 9, VisitorNotices: 9,
 	ReadsOutsideState: 10, Contacts: 10, Outbox: 10,
-	SpentProofs:  11,
-	Countdown:    11,
-	TaggedFields: 11, GuardedRemovals: 11, KeptCapacity: 11, MovingCloses: 11, KeptTypes: 11, WaitingTypes: 11,
+	SpentProofs: 11, Countdown: 11, GuardedRemovals: 11, KeptCapacity: 11, MovingCloses: 11, KeptTypes: 11, WaitingTypes: 11,
 	ExtendedOffers: 11, WaitingListMail: 11, ErasedWaits: 11, CustomClosing: 11,
 }
 
