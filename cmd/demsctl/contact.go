@@ -260,8 +260,7 @@ command warns about anything that remains, such as holds and bookings.`,
 func leftoverWarnings(ctx context.Context, api *client.Client, customer dems.UserID) (warnings []string) {
 	listCommand := "demsctl schedule --customer " + customer.String()
 	// Without the level, it is safer to warn about too much.
-	registry, err := api.Registry(ctx)
-	endsWaits := err == nil && feature.Has(registry.Level, feature.ErasedWaits)
+	endsWaits, _ := hasFeature(ctx, api, feature.ErasedWaits)
 
 	var waits, holds, bookings int
 	for after, hasMore := "", true; hasMore; {

@@ -103,8 +103,7 @@ func noteClosingTime(ctx context.Context, p *cli.Program, api *client.Client, as
 		return
 	}
 
-	registry, err := api.Registry(ctx)
-	if err == nil && feature.Has(registry.Level, feature.MovingCloses) && closes.After(time.Now()) {
+	if movesCloses, _ := hasFeature(ctx, api, feature.MovingCloses); movesCloses && closes.After(time.Now()) {
 		p.Note(fmt.Sprintf("sales close at %s.", closes.UTC().Format(time.RFC3339)))
 		return
 	}

@@ -58,11 +58,11 @@ Below feature level 11, only tickets that are part of an order can have a type.`
 
 // retyping returns the command that sets the type of ticket number to name at the cluster's feature level.
 func retyping(ctx context.Context, api *client.Client, number uint64, name string) (dems.Command, error) {
-	registry, err := api.Registry(ctx)
+	canSetType, err := hasFeature(ctx, api, feature.WaitingTypes)
 	if err != nil {
 		return dems.Command{}, err
 	}
-	if !feature.Has(registry.Level, feature.WaitingTypes) {
+	if !canSetType {
 		return retypingOrder(ctx, api, number, name)
 	}
 	return dems.Command{Op: dems.SetTicketType, Ticket: number, Retyping: &dems.Retyping{TicketType: name}}, nil
@@ -127,7 +127,7 @@ func keepTicketTypes(ctx context.Context, p *cli.Program, api *client.Client, as
 		return nil
 	}
 
-	if registry, err := api.Registry(ctx); err != nil || feature.Has(registry.Level, feature.KeptTypes) {
+	if keepsTypes, err := hasFeature(ctx, api, feature.KeptTypes); err != nil || keepsTypes {
 		return err
 	}
 

@@ -203,6 +203,15 @@ func describeOldServers(own string, servers []cluster.Registration) string {
 		cli.Printable(newest), &old)
 }
 
+// hasFeature reports whether the cluster's feature level has f. It reports false with an error.
+func hasFeature(ctx context.Context, api *client.Client, f feature.Feature) (bool, error) {
+	registry, err := api.Registry(ctx)
+	if err != nil {
+		return false, err
+	}
+	return feature.Has(registry.Level, f), nil
+}
+
 // writeLevel prints the level, and when it will be raised or why not.
 func writeLevel(page io.Writer, view *client.ClusterView) {
 	if view.Level == 0 { // no majority has reported it
