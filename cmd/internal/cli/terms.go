@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"dems/internal/field"
 )
@@ -44,18 +45,19 @@ var terms = func() map[string]string {
 	return all
 }()
 
-// termOrValue matches a term. It also matches quotations and IDs, so that a term within a user's own text is skipped.
-var termOrValue = func() *regexp.Regexp {
+// termOrValue returns a pattern that matches a term. It also matches quotations and IDs, so that a term within a user's own
+// text is skipped.
+var termOrValue = sync.OnceValue(func() *regexp.Regexp {
 	patterns := []string{`"(?:[^"\\]|\\.)*"`, `\b[A-Z]{3,4}:\S+`}
 	for _, term := range slices.Sorted(maps.Keys(terms)) {
 		patterns = append(patterns, `\b`+regexp.QuoteMeta(term))
 	}
 	return regexp.MustCompile(strings.Join(patterns, "|"))
-}()
+})
 
 // InOwnTerms returns detail, the message of a rejection, with commands and flags in place of the REST API's names.
 func InOwnTerms(detail string) string {
-	return termOrValue.ReplaceAllStringFunc(detail, func(match string) string {
+	return termOrValue().ReplaceAllStringFunc(detail, func(match string) string {
 		if own, isTerm := terms[match]; isTerm {
 			return own
 		}
