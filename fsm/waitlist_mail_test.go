@@ -319,8 +319,10 @@ func TestWaitingListsAndMailAgainstTheLedger(t *testing.T) {
 				s.event("pan", 0, dems.Details{Closes: s.now.Add(time.Duration(1+random.IntN(30)) * time.Minute)}),
 				s.event("pan", 0, dems.Details{Venue: name, Closes: s.now.Add(time.Duration(1+random.IntN(200)) * time.Hour)}),
 			}
+			isErased := false
 			if choice := random.IntN(len(commands) + 2); choice < len(commands) {
-				s.do(commands[choice])
+				result := s.try(commands[choice])
+				isErased = commands[choice].Op == dems.EraseContact && result.Code == dems.OK
 			} else {
 				s.tick(time.Duration(random.IntN(90)) * time.Minute)
 			}
@@ -329,6 +331,11 @@ func TestWaitingListsAndMailAgainstTheLedger(t *testing.T) {
 				consumer.follow(&fact)
 				seen[fact.Op()] = true
 				seen["waitlist"] = seen["waitlist"] || len(fact.Waitlist) > 0
+			}
+
+			// The feed doesn't show erasures, so the ledger can't check this.
+			if schedule, _ := s.schedule(name); isErased && len(schedule.Waits)+len(schedule.Holds) > 0 {
+				t.Fatalf("seed %d: after the erasure, %s has the waits %v and the offers %v", seed, name, schedule.Waits, schedule.Holds)
 			}
 		}
 		consumer.compare(s.machine.Picture())
