@@ -114,6 +114,15 @@ func TestFinishedEventPromisesMessagesOnlyAboutAFutureDate(t *testing.T) {
 
 func TestExportedWaitingListHasEveryPageAndTheOffers(t *testing.T) {
 	d := newWaitingList(t)
+	for _, line := range []string{ // TORC:4 holds a seat without having waited, and is in no row
+		"waitlist leave seminar/TOR:a --customer TORC:3",
+		"event add seminar/TOR:a --capacity 4",
+		"hold seminar/TOR:a --customer TORC:4",
+		"waitlist join seminar/TOR:a --customer TORC:3",
+	} {
+		d.run(line)
+	}
+
 	api, err := client.New(client.Config{Endpoints: []string{d.url}, User: dems.UserID{City: dems.City{'T', 'O', 'R'}, Role: dems.Manager, Number: 1}})
 	if err != nil {
 		t.Fatal(err)

@@ -37,10 +37,12 @@ func TestManagerEmailsGuests(t *testing.T) {
 	send(http.MethodPut, "/v1/customers/TORC:eve/contact", `{"name":"Eve;=Late","email":"eve@example.org"}`)
 	send(http.MethodPut, "/v1/customers/TORC:fay/contact", `{"name":"Fay Gold"}`)
 	send(http.MethodPut, "/v1/customers/TORC:gus/contact", `{"name":"Gus Hill"}`)
+	send(http.MethodPut, "/v1/events/seminar/TOR:pottery", `{"capacity":5}`)
+	send(http.MethodPost, "/v1/customers/TORC:hal/holds", `{"eventType":"seminar","eventID":"TOR:pottery"}`) // Hal has never waited
 	for _, customer := range []string{"TORC:fay", "TORC:eve", "TORC:gus"} {
 		send(http.MethodPost, "/v1/customers/"+customer+"/waits", `{"eventType":"seminar","eventID":"TOR:pottery"}`)
 	}
-	send(http.MethodPut, "/v1/events/seminar/TOR:pottery", `{"capacity":5,"offerSeconds":3600}`) // Fay gets an offer
+	send(http.MethodPut, "/v1/events/seminar/TOR:pottery", `{"capacity":6,"offerSeconds":3600}`) // Fay gets an offer
 	managerWritesToGuests(w, server)
 	managerDownloadsWaitingList(w)
 	managerCorrectsVenue(w)

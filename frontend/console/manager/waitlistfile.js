@@ -1,10 +1,10 @@
 // The download of everybody who waits for an event, or has an offer for it.
 
 import {dateOf} from '../common/dates.js';
+import {customerPath} from '../common/ids.js';
 import {html} from '../common/markup.js';
 import {pageSize} from './pages.js';
 import {blockedIf} from '../common/parts.js';
-import {byCustomer} from '../common/seats.js';
 import {contactCells} from './sheet.js';
 import {count} from '../common/words.js';
 import {WorkbookDownload} from './workbook.js';
@@ -44,9 +44,7 @@ export class WaitlistFile {
    */
   async #read() {
     const {event, lines: waits} = await this.#readAll('waits', {});
-    const held = mayHaveOffers(event) ? (await this.#readAll('bookings', {state: 'held'})).lines : [];
-    /** @type {Waiting[]} */
-    const guests = [...waits, ...byCustomer(held.filter(({orderID}) => !orderID))]; // no offer is part of an order
+    const guests = [...waits, ...(mayHaveOffers(event) ? await this.#readOffers(event) : [])];
     const contacts = await this.panel.view.session.addressBook.read(guests.map(({customerID}) => customerID));
 
     const rows = guests.map(({customerID, position, expires, seats = 1, category}) => [
@@ -54,6 +52,27 @@ export class WaitlistFile {
       position, expires, seats, category, ...contactCells(customerID, contacts),
     ]);
     return {name: `waiting-${event.eventType}-${event.eventID}`, headings, rows, size: count(rows.length, 'guest')};
+  }
+
+  /**
+   * readOffers reads the schedule of each customer with a hold, because only that tells an offer from another hold.
+   * @param {Event} event
+   * @returns {Promise<Waiting[]>}
+   */
+  async #readOffers({eventType, eventID}) {
+    const {lines} = await this.#readAll('bookings', {state: 'held'});
+    const holders = new Set(lines.filter(({orderID}) => !orderID).map(({customerID}) => customerID)); // no offer is in an order
+
+    const offers = [];
+    for (const customerID of holders) {
+      /** @type {import('../common/types.js').Schedule} */
+      const {holds = []} = await this.panel.view.session.api.get(`${customerPath(customerID)}/bookings`);
+      const offer = holds.find((hold) => hold.offer && hold.eventType === eventType && hold.eventID === eventID);
+      if (offer) {
+        offers.push({...offer, customerID});
+      }
+    }
+    return offers;
   }
 
   /**

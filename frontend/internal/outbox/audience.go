@@ -81,7 +81,7 @@ func (o *Outbox) countWaiting(ctx context.Context, key dems.EventKey) (int, erro
 
 	count := int(current.Event.Waiting) // nobody with a ticket can be on the list, or have an offer
 	if len(holders) > maxCheckedHolders {
-		// As in an exported waiting list, every hold then counts as an offer. Those guests aren't told either.
+		// Every hold then counts as an offer. Those guests aren't told either.
 		return count + len(holders), nil
 	}
 	for customer := range holders {

@@ -3,6 +3,7 @@ package sheets
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -17,12 +18,10 @@ func exportWaitlistCommand(p *cli.Program, flags *exportFlags) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "waitlist EVENT",
 		Short: "Export a waiting list with names and email addresses",
-		Long: `Export an event's waiting list as CSV or xlsx, with one row for each guest. These guests get no
-email about a new time or venue, and no messages from managers, so use this file to tell them. Only
-managers in the event's city can do this.
+		Long: `Export an event's waiting list as CSV or xlsx, with one row for each guest. Only managers in the
+event's city can do this.
 
-The guests in line have the status "waiting". Those with an offer follow, with the status "pending".
-If the event makes offers, every hold outside an order is listed as one.`,
+The guests in line have the status "waiting". Those with an offer follow, with the status "pending".`,
 		Example: "  demsctl --user TORM2345 export waitlist seminar/TORM100519 --bom > waiting.csv",
 	}
 
@@ -93,23 +92,44 @@ func readWaits(ctx context.Context, api *client.Client, key dems.EventKey) (even
 	return event, guests, nil
 }
 
-// readOffers adds up the held seats of each guest who may have an offer for event.
+// readOffers returns the guests who have an offer for event. Only a customer's schedule tells an offer from another hold.
 func readOffers(ctx context.Context, api *client.Client, event *dems.EventBody) (guests []*sheet.WaitingGuest, _ error) {
+	reads, err := schedulesOfHolders(ctx, api, event)
+	if err != nil || len(reads) == 0 {
+		return nil, err
+	}
+
+	for answer, err := range api.Batch(ctx, slices.Values(reads)) {
+		if err != nil {
+			return nil, err
+		}
+		schedule, err := answer.Result()
+		if err != nil {
+			return nil, err
+		}
+
+		for _, h := range schedule.Holds {
+			if h.Offer && h.Key() == event.Key() {
+				guests = append(guests, &sheet.WaitingGuest{Customer: h.Customer, HeldUntil: h.Expires, Seats: h.Count(), Category: h.Category})
+			}
+		}
+	}
+	return guests, nil
+}
+
+// schedulesOfHolders returns a request for the schedule of each customer whose hold at event may be an offer.
+func schedulesOfHolders(ctx context.Context, api *client.Client, event *dems.EventBody) (reads []dems.Command, _ error) {
 	if event.Held == 0 {
 		return nil, nil
 	}
 
-	byCustomer := make(map[dems.UserID]*sheet.WaitingGuest)
+	seen := make(map[dems.UserID]bool)
 	err := readHeldSeats(ctx, api, event.Key(), func(seat dems.ExportLine) error {
-		if !news.MayBeOffer(&event.Details, seat.OrderID) {
-			return nil
+		if news.MayBeOffer(&event.Details, seat.OrderID) && !seen[seat.Customer] {
+			seen[seat.Customer] = true
+			reads = append(reads, dems.Command{Op: dems.GetBookingSchedule, Customer: seat.Customer})
 		}
-		if byCustomer[seat.Customer] == nil {
-			byCustomer[seat.Customer] = &sheet.WaitingGuest{Customer: seat.Customer, HeldUntil: seat.Expires, Category: seat.Category}
-			guests = append(guests, byCustomer[seat.Customer])
-		}
-		byCustomer[seat.Customer].Seats++
 		return nil
 	})
-	return guests, err
+	return reads, err
 }
