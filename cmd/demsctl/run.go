@@ -168,8 +168,8 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 		fmt.Fprintln(p.Stderr, "demsctl: pass --apart to accept seats that are not side by side")
 	}
 	if ok && failed.Code == dems.HasBookings {
-		fmt.Fprintln(p.Stderr, "demsctl: add --dry-run to see what a choice of --bookings would do. For a past event, use "+
-			"demsctl event archive, which saves its guest list")
+		fmt.Fprintln(p.Stderr, "demsctl: to see what would happen to each booking, pass --bookings rebook --dry-run. For a past "+
+			"event, use demsctl event archive, which saves its guest list")
 	}
 	if ok && failed.Code == dems.ClosesCannotMove {
 		fmt.Fprintln(p.Stderr, "demsctl: run the command again with --closes or --clear closes")
