@@ -256,8 +256,9 @@ func (p *Plan) isBookedAlone(o *party, items []dems.Item) bool {
 		return false
 	}
 
-	lots := p.seatsOf(guest{items[0].Event, o.customer})
-	if len(lots) != 1 || lots[0].OrderID != "" {
+	// The guest's orders have rows of their own.
+	lots := slices.DeleteFunc(slices.Clone(p.seatsOf(guest{items[0].Event, o.customer})), func(l dems.Party) bool { return l.OrderID != "" })
+	if len(lots) != 1 {
 		return false
 	}
 	has := dems.Item{Event: items[0].Event, Seats: lots[0].Seats, Category: lots[0].Category, Places: lots[0].Places}
