@@ -345,22 +345,6 @@ func LastDayOf(id EventID, details *Details) Date {
 	return Date{Year: uint8(year - 2000), Month: uint8(month), Day: uint8(dayOfMonth)}
 }
 
-// StartShift returns how far the start of the event id moves on the clocks of its city, if its details change from before
-// to after. Its end of sales moves as far. Adding or clearing the start time moves nothing, because an event without one
-// doesn't begin at midnight. Neither does clearing the date, which is rejected.
-func StartShift(id EventID, before, after Details) time.Duration {
-	from, to := cmp.Or(id.Date, before.Date), cmp.Or(id.Date, after.Date)
-	if !to.Valid() {
-		return 0
-	}
-
-	minutes := 0
-	if before.StartTime != 0 && after.StartTime != 0 {
-		minutes = int(after.StartTime) - int(before.StartTime)
-	}
-	return localTime(to, minutes).Sub(localTime(from, 0))
-}
-
 // Start returns the event's position in chronological order.
 func (e EventView) Start() EventStart { return StartOf(e.Key.ID, e.Details) }
 

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ func TestSalesDefaultsAgainstModel(t *testing.T) {
 	wanted := []string{
 		"a guarded removal ok", "a guarded removal has_bookings", "a capacity stays", "a postponement ok",
 		"a postponement closes_cannot_move", "the end of sales moves", "the end of sales moves across a change of the clocks",
+		"the end of sales stays with the end",
 	}
 
 	runComparisons(t, minSeeds(2), wanted, func(t *testing.T, seed uint64) *comparison {
@@ -90,8 +92,13 @@ func (c *comparison) postpone() {
 
 	first := at()
 	first.Closes = c.confirmed.Truncate(time.Second).Add(time.Duration(c.random.IntN(200*24)) * time.Hour)
-	before := c.proposeOne(s.event("tour", 5, first, dems.ParamStartTime, dems.ParamOpens))
-	after := c.proposeOne(s.event("tour", 5, at(), dems.ParamStartTime))
+	second := at()
+	if c.oneIn(3) { // a run, whose end stays
+		first.EndDate = slices.MaxFunc([]dems.Date{first.Date, second.Date, at().Date}, dems.Date.Compare)
+	}
+	first.EndTime = anyOf(c, timesOfDay)
+	before := c.proposeOne(s.event("tour", 5, first, dems.ParamStartTime, dems.ParamEndDate, dems.ParamEndTime, dems.ParamOpens))
+	after := c.proposeOne(s.event("tour", 5, second, dems.ParamStartTime))
 	if before.Code != dems.OK || !c.model.has(feature.MovingCloses) {
 		return
 	}
@@ -103,6 +110,8 @@ func (c *comparison) postpone() {
 	shift := after.Event.Details.Closes.Sub(first.Closes)
 	if shift != 0 {
 		c.happened["the end of sales moves"]++
+	} else if first.Date != second.Date && first.EndDate != (dems.Date{}) && first.Closes.After(c.confirmed.Add(24*time.Hour)) {
+		c.happened["the end of sales stays with the end"]++
 	}
 	if shift%(24*time.Hour) != 0 && after.Event.Details.StartTime == first.StartTime {
 		c.happened["the end of sales moves across a change of the clocks"]++

@@ -4,11 +4,12 @@ import (
 	"time"
 
 	"dems"
+	"dems/cluster"
 	"dems/internal/feature"
 )
 
-// moveCloses moves the end of sales in next as far as command moves the start of former. It returns the patch that has the
-// same effect explicitly, or nil if the end of sales stays. It changes only next.
+// moveCloses moves the end of sales in next if command moves the start of former; see dems.ClosingShift. It returns the
+// patch that has the same effect explicitly, or nil if the end of sales stays. It changes only next.
 func (s *state) moveCloses(command *dems.Command, former *event, next *attributes) (*dems.Patch, dems.Code) {
 	// Sales that have closed stay closed: the manager may have stopped them on purpose.
 	closes, isSet := former.closes()
@@ -17,15 +18,17 @@ func (s *state) moveCloses(command *dems.Command, former *event, next *attribute
 		return nil, dems.OK
 	}
 
-	values := next.values()
-	shift := dems.StartShift(command.Event.ID, former.values(), values)
+	before, values := former.values(), next.values()
+	offsets, _ := s.catalogue.offsetsIn(command.Event.ID.City)
+	local := onClocks(values.Closes, offsets)
+	shift, fits := dems.ClosingShift(command.Event.ID, &before, &values, local)
 	if shift == 0 {
 		return nil, dems.OK
 	}
 
-	values.Closes = s.catalogue.shifted(values.Closes, command.Event.ID.City, shift)
+	values.Closes = whenClocksShow(local.Add(shift), offsets)
 	isPast := milliseconds(values.Closes) <= s.now.atLeast
-	if isPast || !values.Opens.Before(values.Closes) || values.Closes.Year() > 9999 {
+	if !fits || isPast || !values.Opens.Before(values.Closes) || values.Closes.Year() > 9999 {
 		return nil, dems.ClosesCannotMove
 	}
 
@@ -33,15 +36,20 @@ func (s *state) moveCloses(command *dems.Command, former *event, next *attribute
 	return command.Patch.WithCloses(values.Closes), dems.OK
 }
 
-// shifted returns the moment at which the clocks of city show shift more than at moment. So sales that close at the start
-// still do after a move from winter to summer. Without the offsets of the city's time zone, its clocks never change.
-func (c *catalogue) shifted(moment time.Time, city dems.City, shift time.Duration) time.Time {
-	offsets, _ := c.offsetsIn(city)
+// onClocks returns what the clocks of a time zone show at moment, as a time in UTC. Sales move on those clocks, so that
+// sales that close at the start still do after a move from winter to summer. A zone without offsets counts as UTC.
+func onClocks(moment time.Time, offsets cluster.ZoneOffsets) time.Time {
 	if len(offsets.Periods) == 0 {
-		return moment.Add(shift)
+		return moment
 	}
+	return moment.Add(time.Duration(offsets.OffsetAt(moment.Unix()/60)) * time.Minute)
+}
 
-	minute := moment.Unix() / 60
-	local := minute + offsets.OffsetAt(minute) + int64(shift/time.Minute)
-	return moment.Add(time.Duration(offsets.MomentOf(local)-minute) * time.Minute)
+// whenClocksShow is the reverse of onClocks.
+func whenClocksShow(local time.Time, offsets cluster.ZoneOffsets) time.Time {
+	if len(offsets.Periods) == 0 {
+		return local
+	}
+	minute := local.Unix() / 60
+	return local.Add(time.Duration(offsets.MomentOf(minute)-minute) * time.Minute)
 }

@@ -20,6 +20,7 @@ func TestClosesMovesWithTheStart(t *testing.T) {
 	day := func(year, month, day uint8) dems.Date { return dems.Date{Year: year, Month: month, Day: day} }
 	closes := at("2031-01-10T18:00:00-05:00") // an hour before the show
 	show := dems.Details{Date: day(31, 1, 10), StartTime: dems.NewTimeOfDay(19, 0), Closes: closes}
+	run := dems.Details{EndDate: day(31, 1, 31), Closes: at("2031-01-31T16:00:00-05:00")} // on sale until its last day
 
 	for name, test := range map[string]struct {
 		level    cluster.Level
@@ -43,6 +44,21 @@ func TestClosesMovesWithTheStart(t *testing.T) {
 		"it has passed": {
 			before: dems.Details{Closes: at("2018-01-01T00:00:00Z")}, change: dems.Details{Date: day(31, 2, 1)},
 			want: at("2018-01-01T00:00:00Z"),
+		},
+		"a late entry follows the start": {
+			before: dems.Details{EndTime: dems.NewTimeOfDay(22, 0), Closes: at("2031-01-10T19:30:00-05:00")},
+			change: dems.Details{StartTime: dems.NewTimeOfDay(20, 0)}, want: at("2031-01-10T20:30:00-05:00"),
+		},
+		"a run opens earlier":  {before: run, change: dems.Details{Date: day(31, 1, 3)}, want: run.Closes},
+		"a run opens later":    {before: run, change: dems.Details{Date: day(31, 1, 20)}, want: run.Closes},
+		"a run moves and ends": {before: run, change: dems.Details{Date: day(31, 6, 1), EndDate: day(31, 6, 5)}, want: at("2031-06-05T16:00:00-04:00")},
+		"past the end": {
+			before: dems.Details{EndDate: day(31, 1, 31), Closes: at("2031-01-15T16:00:00-05:00")},
+			change: dems.Details{Date: day(31, 1, 30)}, wantCode: dems.ClosesCannotMove,
+		},
+		"past midnight, without an end": {
+			before: dems.Details{Closes: at("2031-01-10T23:00:00-05:00")},
+			change: dems.Details{StartTime: dems.NewTimeOfDay(21, 0)}, want: at("2031-01-11T01:00:00-05:00"),
 		},
 		"into the past": {change: dems.Details{Date: day(18, 1, 10)}, wantCode: dems.ClosesCannotMove},
 		"before opens": {

@@ -64,6 +64,10 @@ func TestClosingTimeMovesAfterTheRaise(t *testing.T) {
 	}
 	b.says(cli.ExitRefused, "event add seminar/TOR:talk --date 2097-12-01", "", "closes_cannot_move", "--clear closes")
 	b.compareDryRun("event,date\nseminar/TOR:talk,2097-12-01\n")
+
+	b.run(cli.ExitDone, "event add seminar/TOR:fair --capacity 3 --date 2098-03-01 --end-date 2098-03-20 --closes 2098-03-05T18:00:00Z", "")
+	b.says(cli.ExitRefused, "import - --dry-run -o json", "event,date\nseminar/TOR:fair,2098-03-19\n", "closes_cannot_move")
+	b.says(cli.ExitRefused, "event add seminar/TOR:fair --date 2098-03-19", "", "closes_cannot_move")
 }
 
 func TestListsShowTheTypeOfASingleSeat(t *testing.T) {
@@ -76,6 +80,18 @@ func TestListsShowTheTypeOfASingleSeat(t *testing.T) {
 
 	b.run(cli.ExitDone, "cancel --customer TORC:ann seminar/TOR:a", "")
 	b.says(cli.ExitDone, "event bookings seminar/TOR:a", "", "TORC:bob", "Student")
+}
+
+func TestGuestListWithATypedSeatBesideAnOrderImportsUnchanged(t *testing.T) {
+	t.Parallel()
+	b := newRealBoxOffice(t)
+	b.run(cli.ExitDone, "event add seminar/TOR:a --capacity 5 --date 2098-03-04 --seats-per-customer 2 --ticket-types Adult,Student", "")
+	b.run(cli.ExitDone, "book --customer TORC:bob seminar/TOR:a", "")
+	b.run(cli.ExitDone, "ticket set-type 1 Student", "")
+	b.run(cli.ExitDone, "order put more --customer TORC:bob seminar/TOR:a=1 --ticket-types Adult", "")
+
+	list, _ := b.run(cli.ExitDone, "export guests seminar/TOR:a", "")
+	b.says(cli.ExitDone, "import - -o json", list, `"unchanged":2`)
 }
 
 func TestStatusListsTheEventsThatTheRaiseCloses(t *testing.T) {

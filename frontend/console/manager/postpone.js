@@ -107,7 +107,7 @@ export function closingNote(session, {closes}, edits) {
   }
   if (hasFeature(session, 'movingCloses') && Date.parse(closes) > session.api.clock.now()) {
     return html`
-      <p class="small soft" data-key="closes moves">“Sales close” moves with the start, unless you change it.</p>`;
+      <p class="small soft" data-key="closes moves">“Sales close” moves with the event, unless you change it.</p>`;
   }
 
   return note({

@@ -94,6 +94,16 @@ func (p *Plan) isClosedAtEnd(id dems.EventID, r rules) bool {
 	return localEnd.Sub(now) <= time.Duration(offset)*time.Second
 }
 
+// onClocks returns what the clocks of city show at moment, as a time in UTC. A city without a known zone counts as UTC.
+func (p *Plan) onClocks(city dems.City, moment time.Time) time.Time {
+	location, err := zone.Load(p.options.Catalogue.Zone(city))
+	if err != nil {
+		return moment
+	}
+	_, offset := moment.In(location).Zone()
+	return moment.Add(time.Duration(offset) * time.Second)
+}
+
 // quota returns the seats of category, and whether the event sells it. The category "" is sold only by an event without
 // categories.
 func (r rules) quota(category string) (seats int, sold bool) {
@@ -240,9 +250,14 @@ func (p *Plan) moveCloses(step *Step, after *dems.Details) bool {
 		return true
 	}
 
-	shift := dems.StartShift(step.Command.Event.ID, step.Present.Body().Details, *after)
+	id, before := step.Command.Event.ID, step.Present.Body().Details
+	if before.Date == after.Date && before.StartTime == after.StartTime { // as in most rows, for which no zone has to be loaded
+		return true
+	}
+
+	shift, fits := dems.ClosingShift(id, &before, after, p.onClocks(id.City, after.Closes))
 	after.Closes = after.Closes.Add(shift)
-	return shift == 0 || after.Closes.After(p.options.Today) && after.Closes.After(after.Opens)
+	return shift == 0 || fits && after.Closes.After(p.options.Today) && after.Closes.After(after.Opens)
 }
 
 // seatChecks are the codes with which seats are rejected, by precedence. If the items of an order fail with several,

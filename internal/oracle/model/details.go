@@ -50,7 +50,7 @@ func (s State) add(c *dems.Command) (State, dems.Result) {
 }
 
 // postpone moves the end of sales of e along with its start, from level 11 on. former is the event before the addEvent c.
-// It reports false if sales would then never be open again.
+// It reports false if sales would then never be open again, or close after the event.
 func (s State) postpone(e, former *event, c *dems.Command) bool {
 	was, d := valueOf(former.details), valueOf(e.details)
 	staysPut := was.Closes.IsZero() || instantOf(was.Closes) <= s.now || c.Patch.Changes(dems.ParamCloses)
@@ -71,7 +71,21 @@ func (s State) postpone(e, former *event, c *dems.Command) bool {
 	}
 
 	zone := cmp.Or(s.zones[e.key.ID.City], time.UTC)
-	d.Closes = momentOf(was.Closes.Add(offsetAt(was.Closes, zone)+shift), zone)
+	wall := was.Closes.Add(offsetAt(was.Closes, zone))
+	start, _ := time.Parse("2006-01-02 15:04", former.date().String()+" "+cmp.Or(was.StartTime, dems.NewTimeOfDay(0, 0)).String())
+	middle := start.Add(s.wallEnd(former).Sub(start) / 2)
+	hasEnd := func(d dems.Details) bool { return dayNumber(d.EndDate) != 0 || d.StartTime != 0 && d.EndTime != 0 }
+
+	switch {
+	case hasEnd(was) && wall.After(middle):
+		if shift = s.wallEnd(e).Sub(s.wallEnd(former)); shift == 0 {
+			return true
+		}
+	case hasEnd(d) && wall.After(start) && wall.Add(shift).After(s.wallEnd(e)):
+		return false
+	}
+
+	d.Closes = momentOf(wall.Add(shift), zone)
 	e.details = &d
 	return instantOf(d.Closes) > s.now && d.Closes.After(d.Opens)
 }
