@@ -73,12 +73,12 @@ func TestErasingGivesOnlyThreeAccounts(t *testing.T) {
 func TestAccountsCannotHoldPaidSeats(t *testing.T) {
 	t.Parallel()
 	g := startGuestSite(t).signIn("ann@example.org")
+	g.expect("POST", "/v1/customers/{me}/holds", eventBody(paidEvent, `,"seconds":600`), 403, "forbidden_role")
 	g.expect("POST", "/v1/customers/{me}/waits", eventBody(paidEvent, ""), 403, "forbidden_role")
 	r := g.send("POST", "/v1/batch", batchOf(1, paidEvent, "holdSeat", "joinWaitlist"))
 	if bytes.Count(r.body, []byte(`"code":"forbidden_role"`)) != 2 {
 		t.Errorf("a batch got %v, want forbidden_role twice", r)
 	}
-	g.expect("POST", "/v1/customers/{me}/holds", eventBody(paidEvent, `,"seconds":600`), 403, "forbidden_role")
 	g.expect("PUT", "/v1/customers/{me}/orders/cart", `{"holdSeconds":600,"items":[`+eventBody(paidEvent, `,"seats":1`)+`]}`, 403, "forbidden_role")
 	g.expect("POST", "/v1/customers/{me}/holds", eventBody(freeEvent, `,"seconds":600`), 201, "")
 }
@@ -182,13 +182,20 @@ func TestRevocationEndsTheOldCode(t *testing.T) {
 
 	harness.MustSucceed(t, g.signIn())
 	g.expect("GET", myBookings, "", 200, "")
+}
 
-	// An erasure doesn't revive a code, even at a front end that has never seen the revoked account.
+// The code goes to a front end that has never seen the account. The account must have no earlier revocation: that would
+// change the codes of its minute, so this code would fail even if the erasure had revived it.
+func TestErasureDoesNotReviveARevokedCode(t *testing.T) {
+	t.Parallel()
+	s := startGuestSite(t)
+	g := s.signIn("ann@example.org")
 	harness.MustSucceed(t, g.fetchCode())
 	s.MustSend("POST", "/v1/revocations", map[string]string{"subject": g.id})
 	id, _ := dems.ParseUserID(g.id)
 	_, err := s.manager.EraseContact(t.Context(), id)
 	harness.MustSucceed(t, err)
+
 	status, body, err := s.StartFrontEnd("fe2").Send("POST", "/v1/account-tokens", map[string]string{"email": g.address, "code": g.code, "name": "Thief"})
 	if !bytes.Contains(body, []byte("invalid_sign_in_code")) {
 		t.Errorf("the erased account's code got %d, %s, %v, want invalid_sign_in_code", status, body, err)
