@@ -345,6 +345,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"week: whom to tell", testPageSaysWhomToTell},
 		{"week: closing time", testPageMovesClosingTime},
 		{"week: links", testPageShowsWhereLinksLead},
+		{"week: links to the shop", testPageOffersTicketsOnlyAtTheShop},
 		{"week: no sign-in", testPageWithoutSignIn},
 		{"guide", testPageGuide},
 		{"event past midnight", testPagePastMidnight},

@@ -170,6 +170,36 @@ func testPageShowsWhereLinksLead(_ *testing.T, p *consoleProxy) {
 	w.auditLayouts("week-links", "body")
 }
 
+// testPageOffersTicketsOnlyAtTheShop gives the site's howToBuy text and the first link of a paid event several values.
+func testPageOffersTicketsOnlyAtTheShop(_ *testing.T, p *consoleProxy) {
+	const shop, show, review = "https://example.org/shop", "https://example.org/shop/gala", "https://example.org/review"
+	const buy, visit = "Buy online", "Visit the website"
+	p.stageConcerts(eventFields{"paid": true})
+	open := func(howToBuy, link string) *window {
+		p.putEvent(concert, eventFields{"description": "See " + link + "."})
+		p.on("GET /v1/identity", answerWith(http.StatusOK, "application/json", `{"authentication":"off","howToBuy":"`+howToBuy+`"}`))
+		return p.open(visitor, phoneWidth)
+	}
+	buttonTo := func(link string) string { return concertRow + `a.button[href="` + link + `"]` }
+
+	w := open("", review)
+	w.showsIn(buttonTo(review), visit)
+
+	w = open("Call the box office on 555 0100, from Monday to Friday.", review)
+	w.showsIn(buttonTo(review), visit)
+	w.has(1, concertRow+".buying")
+	w.auditLayouts("week-link-and-advice", "body")
+
+	w = open(shop, review)
+	w.showsIn(buttonTo(review), visit)
+	w.showsIn(buttonTo(shop), buy)
+	w.auditLayouts("week-link-and-shop", "body")
+
+	w = open("Call us, or see "+shop+".", show)
+	w.showsIn(buttonTo(show), buy)
+	w.has(0, concertRow+".buying")
+}
+
 // testPageWithoutSignIn has a public programme, but no identity provider.
 func testPageWithoutSignIn(_ *testing.T, p *consoleProxy) {
 	p.stageConcerts(eventFields{"capacity": 1}, withOtherBooking)

@@ -7,13 +7,24 @@ import {html} from './markup.js';
 /** @typedef {import('./session.js').Session} Session */
 
 /**
- * howToBuy links to the first https address in an event's description. Without one, it shows the site's howToBuy text.
+ * howToBuy links to the first https address in an event's description. That may be a shop, but also a map or a review.
+ * The button therefore offers tickets only if it leads into the shop that the site's howToBuy text links to. Otherwise,
+ * that text is shown too.
  * @param {Session} session
  * @param {{description?: string}} event
  */
 export function howToBuy(session, {description = ''} = {}) {
-  const words = firstLinkIn(description) || siteAdvice(session) || t('buying.soldAtBoxOffice');
-  return directions(words, t('buying.buyOnline'));
+  const link = firstLinkIn(description);
+  const advice = siteAdvice(session) ?? '';
+  if (!link) {
+    return directions(advice || t('buying.soldAtBoxOffice'), t('buying.buyOnline'));
+  }
+
+  const shop = firstLinkIn(advice);
+  if (shop && link.startsWith(shop) && hostOf(link) === hostOf(shop)) {
+    return directions(link, t('buying.buyOnline'));
+  }
+  return html`${directions(link, t('buying.visitWebsite'))} ${advice && directions(advice, t('buying.buyOnline'))}`;
 }
 
 /**

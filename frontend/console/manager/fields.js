@@ -323,8 +323,8 @@ export function linkRule({description = '', paid}) {
   const link = paid && firstLinkIn(description);
   return html`
     <p class="small soft" id="linking" data-key="linking">
-      In a paid event, the description’s first https:// link becomes the “Buy online” button, so put your shop before
-      any other link. ${link && html`<b>The button will lead to ${hostOf(link)}.</b>`}
+      In a paid event, the description’s first https:// link becomes a button, so put your shop before any other link.
+      ${link && html`<b>The button will lead to ${hostOf(link)}.</b>`}
     </p>`;
 }
 
