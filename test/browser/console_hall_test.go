@@ -445,6 +445,9 @@ func testPageReseats(t *testing.T, p *consoleProxy) {
 	expectHandout(t, w, p.mustSend("TORM0002", http.MethodGet, "/v1/customers/TORC:other/bookings", ""), 1)
 
 	p.bookOrder(visitor, "1", fmt.Sprintf(item, `"Stalls/B/8","Stalls/B/2"`))
+	for edit := range 1000 { // a whole page of the change feed lies between these moves and the later ones
+		p.putEvent(concert, eventFields{"description": fmt.Sprint("Edit ", edit)})
+	}
 	w.click("Back")
 	w.click("Back")
 	w.click("Seat changes")

@@ -1,7 +1,7 @@
 // The panel with the tickets that have moved to other seats, and so need to be printed again.
 
 import {movesIn} from '../common/changes.js';
-import {readChanges} from '../common/feed.js';
+import {readAllChanges} from '../common/feed.js';
 import {groupBy} from '../common/groups.js';
 import {placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
@@ -11,10 +11,7 @@ import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {Sheet} from './sheet.js';
-import {count, eventOf} from '../common/words.js';
-
-/** changesRead is the largest number of recent changes that the change feed returns. */
-const changesRead = 1000;
+import {eventOf} from '../common/words.js';
 
 /** ticketsAtOnce bounds a printing, which takes a request for each customer. */
 const ticketsAtOnce = 50;
@@ -83,7 +80,7 @@ export class ReprintPanel {
    * @param {AbortSignal} signal
    */
   async #readMoves(signal) {
-    const {changes} = await readChanges(this.view.session.api, {filter: eventOf(this.key), last: changesRead}, signal);
+    const changes = await readAllChanges(this.view.session.api, eventOf(this.key), signal);
     const moves = changes.reverse().flatMap(movesIn).filter(({event}) => event === this.key);
     return groupBy(moves, ({ticket}) => `${ticket}`).map(([last]) => last);
   }
@@ -127,9 +124,8 @@ export class ReprintPanel {
 
   /** @param {Move[]} moves */
   #list(moves) {
-    const reach = !this.given && `This list covers up to ${count(changesRead, 'recent change')} to the event.`;
     if (moves.length === 0) {
-      return html`<p class="soft">No seats have changed. ${reach}</p>`;
+      return html`<p class="soft">No seats have changed.</p>`;
     }
 
     const batches = Array.from({length: Math.ceil(moves.length / ticketsAtOnce)}, (_, index) => {
@@ -138,7 +134,7 @@ export class ReprintPanel {
       return html`<button class="main" data-do="batch" value="${first}">Show the new tickets${range}</button>`;
     });
     return html`
-      <p class="fact">These tickets are still valid, but printed copies show the old seat. ${reach}</p>
+      <p class="fact">These tickets are still valid, but printed copies show the old seat.</p>
       <p class="row">${batches}</p>
       ${this.sheet.render()}`;
   }
