@@ -124,7 +124,19 @@ type Problem struct {
 	// Detail is a message for operators. /readyz shows a node's details without authentication, so Detail must not
 	// contain addresses, or paths outside the data directory.
 	Detail string `json:"detail"`
+	// Cause refines Unreachable for a node that is running at its address. Front ends don't send it to each other.
+	Cause ProblemCause `json:"cause,omitzero"`
 }
+
+// ProblemCause says why a front end cannot use a node that responds. The causes are not problem codes, because the
+// servers and clients of 0.12.0 would then not count the node as unreachable.
+type ProblemCause string
+
+// The causes of Unreachable.
+const (
+	CertificateRejected ProblemCause = "certificate_rejected" // by the node, or by the front end
+	VersionTooOld       ProblemCause = "version_too_old"      // the node cannot run beside the front end's version
+)
 
 // Problemf returns a problem with a formatted detail.
 func Problemf(code ProblemCode, format string, arguments ...any) Problem {
@@ -147,6 +159,7 @@ func problemsFields(c *Codec, all *[]Problem) {
 	List(c, all, math.MaxInt32, 1, func(c *Codec, problem *Problem) {
 		Text(c, &problem.Code, math.MaxInt32)
 		Text(c, &problem.Detail, math.MaxInt32)
+		Text(c, &problem.Cause, math.MaxInt32)
 	})
 }
 

@@ -7,12 +7,12 @@ import (
 )
 
 func TestNodeViewsWithProblemsCompareByValue(t *testing.T) {
-	problems := []Problem{{NoProgress, `a "b"`}, {"of_a_later_version", ""}}
+	problems := []Problem{{Code: NoProgress, Detail: `a "b"`}, {Code: "of_a_later_version", Cause: "new"}}
 	for text, want := range map[string][]Problem{
 		`{}`:                nil,
 		`{"problems":null}`: nil,
 		`{"problems":[]}`:   nil,
-		`{"problems":[{"code":"no_progress","detail":"a \"b\""},{"code":"of_a_later_version","more":1}]}`: problems,
+		`{"problems":[{"code":"no_progress","detail":"a \"b\""},{"code":"of_a_later_version","cause":"new","more":1}]}`: problems,
 	} {
 		var view NodeView
 		if err := json.Unmarshal([]byte(text), &view); err != nil {

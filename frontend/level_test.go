@@ -287,7 +287,8 @@ func TestNodesWithoutACommonProtocol(t *testing.T) {
 				t.Errorf("after %v: %v; the cities are known: %t", time.Since(began), err, known)
 			}
 		}
-		if problems := h.core.Status(h.t.Context()).Nodes[2].Problems.All(); !strings.Contains(problems[0].Detail, cluster.UpgradeStep) {
+		problems := h.core.Status(h.t.Context()).Nodes[2].Problems.All()
+		if problems[0].Cause != cluster.VersionTooOld || !strings.Contains(problems[0].Detail, cluster.UpgradeStep) {
 			t.Errorf("the problems of n3: %v", problems)
 		}
 

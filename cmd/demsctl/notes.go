@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"dems"
@@ -15,7 +14,6 @@ import (
 	"dems/cmd/internal/cli"
 	"dems/internal/feature"
 	"dems/internal/stored/legacy"
-	"dems/internal/trouble"
 )
 
 // noteTwoVoters warns if the addition or removal of a node leaves two voters.
@@ -55,10 +53,8 @@ func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 			switch {
 			case problem.Code == cluster.Survivor: // the advice below doesn't apply to this problem
 				return
-			case problem.Code == cluster.CertificateExpired || strings.HasPrefix(problem.Detail, trouble.CertificateError):
+			case problem.Code == cluster.CertificateExpired || problem.Cause != "":
 				return // the node is running at its address, and the problem has the right advice
-			case strings.Contains(problem.Detail, cluster.UpgradeStep):
-				return // likewise
 			case problem.Code == cluster.Unreachable && node.Suffrage == cluster.Voter:
 				unreachable++
 			}

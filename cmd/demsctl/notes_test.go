@@ -13,7 +13,6 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/cmd/internal/cli"
-	"dems/internal/trouble"
 	"dems/test/fakecluster"
 )
 
@@ -124,11 +123,12 @@ func TestHintAfterARestoreLeadsToAnExport(t *testing.T) {
 	}
 }
 
-func TestCertificateErrorIsNoReasonToMove(t *testing.T) {
+func TestRunningNodeIsNoReasonToMove(t *testing.T) {
 	for problem, want := range map[cluster.Problem]bool{
-		{Code: cluster.Unreachable, Detail: "It does not respond."}:             true,
-		{Code: cluster.Unreachable, Detail: trouble.CertificateError + ": why"}: false,
-		{Code: cluster.CertificateExpired}:                                      false,
+		{Code: cluster.Unreachable, Detail: "It does not respond."}:     true,
+		{Code: cluster.Unreachable, Cause: cluster.CertificateRejected}: false,
+		{Code: cluster.Unreachable, Cause: cluster.VersionTooOld}:       false,
+		{Code: cluster.CertificateExpired}:                              false,
 	} {
 		var stderr strings.Builder
 		view := new(client.ClusterView)

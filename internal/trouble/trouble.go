@@ -13,9 +13,8 @@ import (
 	"dems/cluster"
 )
 
-// CertificateError begins the detail of the problem Unreachable if a certificate is the cause. The node does respond, so
-// advice for a server that is down or has moved does not apply. The problem has no code of its own, because the
-// servers and clients of 0.12.0 would not count the node as unreachable.
+// CertificateError begins the detail of the problem Unreachable if a certificate is the cause. The demsctl of 0.12.0
+// searches for this text, because it doesn't know cluster.CertificateRejected.
 const CertificateError = "A certificate error prevents this front end from connecting to it"
 
 // finding is one reason to call somebody, now or if it lasts.

@@ -135,6 +135,9 @@ func TestCertificateErrorIsNamed(t *testing.T) {
 					h.t.Errorf("got %s, want unreachable without advice to move", problems)
 				}
 				h.wantLine(problems.String(), trouble.CertificateError, test.want)
+				if cause := problems.All()[0].Cause; cause != cluster.CertificateRejected {
+					h.t.Errorf("got the cause %q, want %s", cause, cluster.CertificateRejected)
+				}
 			})
 		})
 	}

@@ -206,13 +206,17 @@ func whyNoAnswer(err error, hasLeader bool) cluster.Problem {
 	}
 
 	if errors.Is(err, cluster.ErrTooOld) {
-		return cluster.Problemf(cluster.Unreachable, "It runs a version that is too old for feature level %d. To upgrade, %s.",
+		problem := cluster.Problemf(cluster.Unreachable, "It runs a version that is too old for feature level %d. To upgrade, %s.",
 			cluster.Floor, cluster.TooOldAdvice)
+		problem.Cause = cluster.VersionTooOld
+		return problem
 	}
 
 	if cause := certificateFailure(err); cause != "" {
-		return cluster.Problemf(cluster.Unreachable, "%s: %s. Check the clocks, and that both have the same ca.crt and a "+
+		problem := cluster.Problemf(cluster.Unreachable, "%s: %s. Check the clocks, and that both have the same ca.crt and a "+
 			"valid certificate from that CA in --pki-dir.", trouble.CertificateError, cause)
+		problem.Cause = cluster.CertificateRejected
+		return problem
 	}
 
 	if kind := cluster.KindOf(err); kind == cluster.NotReady || kind == cluster.OtherCluster {
