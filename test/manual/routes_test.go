@@ -204,6 +204,8 @@ func (a api) value(given schema) string {
 		text = linkTo(path.Base(given.Ref))
 	case path.Base(given.Ref) == "Code":
 		text = "one of the [error codes](errors.md)"
+	case s.Items != nil && s.Items.Type.isNullable():
+		text = "list of (" + a.value(*s.Items) + ")"
 	case s.Items != nil:
 		text = "list of " + a.value(*s.Items)
 	case len(s.Enum) > 0:
@@ -214,13 +216,29 @@ func (a api) value(given schema) string {
 		text = fmt.Sprintf("%s to %s", s.Minimum, s.Maximum)
 	}
 
-	if s.Type.isNullable() && text != string(s.Type) {
+	switch {
+	case s.Type.isNullable() && s.Items != nil:
+		text += ", or null" // without the comma, null would seem to be an element
+	case s.Type.isNullable() && text != string(s.Type):
 		text += " or null"
 	}
 	if s.Default != nil {
 		text += "; default " + code(strings.Trim(s.Default.String(), `"`))
 	}
 	return text
+}
+
+func TestReferenceSaysWhetherAListOrItsElementsCanBeNull(t *testing.T) {
+	for want, list := range map[string]schema{
+		"list of string":                    {Type: "array", Items: &schema{Type: "string"}},
+		"list of string, or null":           {Type: "array or null", Items: &schema{Type: "string"}},
+		"list of (string or null)":          {Type: "array", Items: &schema{Type: "string or null"}},
+		"list of (string or null), or null": {Type: "array or null", Items: &schema{Type: "string or null"}},
+	} {
+		if got := new(api).value(list); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
 }
 
 // roles lists the roles that can use a route.
