@@ -48,7 +48,10 @@ type Change struct {
 	Dropped   []Item
 	CheckedIn time.Time // checkIn and checkOut: when the ticket was first checked in
 
-	Again  bool   // checkIn: the ticket had been checked out
+	// Outside is set for a checkIn that arrived late, after the guest had left again. The ticket is used, but not inside.
+	Outside bool
+
+	Again  bool   // checkIn: the ticket was already used
 	Inside uint32 // checkOut with all: the number of guests checked out
 	// Replaced contains the number, customer and order of the ticket that replaceTicket invalidated. Command has the
 	// same information for the new ticket.
@@ -106,6 +109,7 @@ func (c *Change) members(dst []byte, spill func([]byte) []byte, isWanted func(na
 	member("ticketType", &c.TicketType, c.TicketType != "")
 	member("formerPlaces", &c.FormerPlaces, c.FormerPlaces != "")
 	member("again", &c.Again, c.Again)
+	member("outside", &c.Outside, c.Outside)
 	member("count", &c.Inside, c.All)
 	member("replaced", &c.Replaced, c.Replaced != nil)
 	member("exchanged", &c.Exchanged, c.Exchanged != nil)

@@ -316,8 +316,8 @@ var descriptions = [opCount]Description{
 		Permission: DoorOfCity,
 		Effect:     Changes, // not Adds, so that guests are still admitted while the nodes are low on space
 		Level:      3,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode, ParamScannedAt),
-		Optional:   setOf(ParamTicket, ParamCode, ParamScannedAt), // it needs either the ticket or the code
+		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode, ParamScannedAt, ParamPassedAt),
+		Optional:   setOf(ParamTicket, ParamCode, ParamScannedAt, ParamPassedAt), // it needs either the ticket or the code
 		Method:     "POST",
 		Path:       "/v1/events/{eventType}/{eventID}/check-ins",
 		Creates:    UndoCheckIn,
@@ -371,8 +371,8 @@ var descriptions = [opCount]Description{
 		Permission: DoorOfCity,
 		Effect:     Changes,
 		Level:      4,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode, ParamAll, ParamCheckedIn),
-		Optional:   setOf(ParamTicket, ParamCode, ParamAll, ParamCheckedIn), // it needs one of the first three
+		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode, ParamAll, ParamCheckedIn, ParamPassedAt),
+		Optional:   setOf(ParamTicket, ParamCode, ParamAll, ParamCheckedIn, ParamPassedAt), // it needs one of the first three
 		Method:     "POST",
 		Path:       "/v1/events/{eventType}/{eventID}/check-outs",
 		Creates:    UndoCheckIn,

@@ -237,7 +237,8 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	UnknownTicketType: {"unknown_ticket_type", "Unknown ticket type",
 		"Specify one of the event's ticket types, or omit the ticket type."},
 	OtherCheckIn: {"other_check_in", "Different check-in",
-		"The ticket's check-in is not the one specified in checkedIn, so nothing was changed. Another door may have scanned it since."},
+		"The ticket's check-in is not the one specified in checkedIn, or its guest has returned since passedAt, so nothing " +
+			"was changed. Another door may have scanned it since."},
 	OfflineDoorsDisabled: {"offline_doors_disabled", "Offline doors disabled",
 		"Doors are not allowed to keep lists of tickets. An operator can allow it with demsctl settings --offline-doors."},
 	DoorListTooLarge: {"door_list_too_large", "Too many tickets for a door list",

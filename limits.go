@@ -49,6 +49,9 @@ const (
 	MaxFoundContacts = 100
 	// MaxDoorTickets is the maximum number of tickets in a DoorList. A list of that size is about 2.5 MB compressed.
 	MaxDoorTickets = 100_000
+	// ScanTolerance is by how much a scan must precede another one to count as earlier, because the clocks of door
+	// scanners differ slightly. Scans that are closer together take effect in the order of their arrival.
+	ScanTolerance = 5 * time.Second
 	// MaxScanAge is how long before its request a check-in can have been scanned. An earlier scannedAt is clamped.
 	MaxScanAge = 7 * 24 * time.Hour
 	// MaxHoldSeconds is the longest hold that a customer can request. DefaultHoldSeconds is the default, which leaves

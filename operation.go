@@ -163,6 +163,11 @@ type Command struct {
 	// checkedIn: the request fails with OtherCheckIn if the ticket's CheckedIn is a different time.
 	ScannedAt time.Time `json:"scannedAt,omitzero"`
 
+	// PassedAt is when the guest of a checkIn or checkOut passed the door. A checkOut fails with OtherCheckIn if the guest
+	// has returned since. A checkIn records an admission that has already happened, so it succeeds even if the ticket is
+	// inside. It requires feature level 11.
+	PassedAt time.Time `json:"passedAt,omitzero"`
+
 	// Payload has the encoded parameters of an internal operation (see Op.IsInternal), and must not be modified. It can
 	// contain personal data, so it is never logged.
 	Payload *[]byte `json:"-"`
@@ -222,6 +227,9 @@ func (c *Command) Extensions() ParameterSet {
 	}
 	if !c.ScannedAt.IsZero() {
 		set = set.With(c.scanParameter())
+	}
+	if !c.PassedAt.IsZero() {
+		set = set.With(ParamPassedAt)
 	}
 	return set
 }
@@ -417,7 +425,7 @@ type Request struct {
 
 	OverLimit string // true or false
 
-	ScannedAt, CheckedIn string // in RFC 3339 format
+	ScannedAt, CheckedIn, PassedAt string // in RFC 3339 format
 
 	// later holds the event details after the first eight. Use Field and Give to access them.
 	later [field.Later]struct {

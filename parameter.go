@@ -65,6 +65,7 @@ const (
 	ParamCheckedIn
 	ParamSeatTypes // ticketTypes, with one type for each seat; ParamTicketTypes is the event's list of the same name
 	ParamTicketType
+	ParamPassedAt
 )
 
 // The details after the first eight.
@@ -180,6 +181,7 @@ var parameters = withDetails(parameterTable{
 	ParamCheckedIn:    {name: "checkedIn", extends: feature.LateScans, advice: wrongCheckedIn},
 	ParamSeatTypes:    {name: "ticketTypes", json: asValue, extends: feature.WaitingTypes, advice: wrongTicketTypes},
 	ParamTicketType:   {name: "ticketType", json: asText, max: MaxTicketTypeCharacters, advice: wrongTicketType},
+	ParamPassedAt:     {name: "passedAt", extends: feature.OrderedScans, advice: wrongPassedAt},
 })
 
 // withDetails returns table with a row added for each event detail in field.Table.
@@ -229,6 +231,7 @@ const (
 	wrongScannedAt = "scannedAt must be a time in RFC 3339 format, such as 2027-03-05T19:02:07.250Z."
 	wrongCheckedIn = "checkedIn must be the time of the ticket's check-in in RFC 3339 format, such as " +
 		"2027-03-05T19:02:07.250Z. It cannot be used with all."
+	wrongPassedAt = "passedAt must be a time in RFC 3339 format, such as 2027-03-05T19:02:07.250Z. It cannot be used with all."
 )
 
 func (p Parameter) description() *parameterDescription {
@@ -388,6 +391,8 @@ func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 		return &r.ScannedAt, &c.ScannedAt
 	case ParamCheckedIn:
 		return &r.CheckedIn, &c.ScannedAt
+	case ParamPassedAt:
+		return &r.PassedAt, &c.PassedAt
 	case ParamSeatTypes:
 		return &r.SeatTypes, &c.TicketTypes
 	case ParamTicketType:

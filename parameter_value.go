@@ -61,6 +61,8 @@ func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 		c.FromOrder = from
 	case ParamScannedAt, ParamCheckedIn:
 		c.ScannedAt, ok = parseScanTime(text)
+	case ParamPassedAt:
+		c.PassedAt, ok = parseScanTime(text)
 	case ParamSeatTypes:
 		isNull := text == "" || text == "null"
 		ok = isNull || c.TicketTypes.UnmarshalJSON([]byte(text)) == nil && c.TicketTypes != "" // [] lacks an entry for each seat
@@ -181,6 +183,8 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 		return command.FromOrder == nil || c.acceptsSource(command)
 	case ParamScannedAt, ParamCheckedIn:
 		return command.ScannedAt.IsZero() || validInstant(command.ScannedAt) && !command.All
+	case ParamPassedAt:
+		return command.PassedAt.IsZero() || validInstant(command.PassedAt) && !command.All
 	case ParamSeatTypes:
 		return command.TicketTypes.Fit(command.Count())
 	case ParamTicketType:
@@ -331,6 +335,10 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 	case ParamScannedAt, ParamCheckedIn:
 		if !c.ScannedAt.IsZero() {
 			return instant(c.ScannedAt).AppendFormat(dst, time.RFC3339Nano)
+		}
+	case ParamPassedAt:
+		if !c.PassedAt.IsZero() {
+			return instant(c.PassedAt).AppendFormat(dst, time.RFC3339Nano)
 		}
 	case ParamSeatTypes:
 		if c.TicketTypes != "" {

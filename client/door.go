@@ -30,7 +30,8 @@ func (c *Client) DoorList(ctx context.Context, event dems.EventKey, since uint64
 }
 
 // CheckInAt is like CheckIn, for a guest who was admitted at scannedAt while the scanner was offline. To send a
-// check-out or an undo late, call Do with the ticket's CheckedIn as dems.Command.ScannedAt.
+// check-out or an undo late, call Do with the ticket's CheckedIn as dems.Command.ScannedAt. From feature level 11, also
+// set dems.Command.PassedAt for a check-out.
 func (c *Client) CheckInAt(ctx context.Context, event dems.EventKey, code string, scannedAt time.Time) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.CheckIn, Event: event, Code: dems.ScannedCode(code), ScannedAt: scannedAt})
 }

@@ -158,7 +158,7 @@ const extendedOp = 0x80
 const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
 	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart |
 	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing | 1<<dems.ParamVersion | 1<<dems.ParamOverLimit |
-	1<<dems.ParamScannedAt | 1<<dems.ParamCheckedIn | 1<<dems.ParamSeatTypes
+	1<<dems.ParamScannedAt | 1<<dems.ParamCheckedIn | 1<<dems.ParamSeatTypes | 1<<dems.ParamPassedAt
 
 // The flags in the first byte of an extension. mustExist and onlyHeld are the values of Command.If.Exists and
 // Command.OnlyHeld, and the others say which optional fields follow. Feature level 2 has only mustExist.
@@ -176,6 +176,7 @@ const (
 // The tags of an extension's tagged list.
 const (
 	seatTypesTag Tag = iota + 1
+	passedAtTag
 )
 
 // CommandBytes returns an upper bound for the encoded size of a command.
@@ -247,6 +248,10 @@ func extensionFields(c *Codec, command *dems.Command) {
 	if list.Field(seatTypesTag, command.TicketTypes != "") {
 		TicketTypesFields(c, &command.TicketTypes)
 		c.Check(command.TicketTypes != "", "empty ticket types")
+	}
+	if list.Field(passedAtTag, !command.PassedAt.IsZero()) {
+		optionalTimeFields(c, &command.PassedAt)
+		c.Check(!command.PassedAt.IsZero(), "an empty passedAt")
 	}
 	list.End()
 

@@ -179,6 +179,9 @@ func (f *Fact) Change() (dems.Change, bool) {
 	}
 	change.Party, change.Code = f.party(), dems.TicketCode{}
 	change.ScannedAt = time.Time{} // the feed has CheckedIn instead
+	if change.Op == dems.CheckOut {
+		change.PassedAt = time.Time{} // it was only a condition
+	}
 
 	switch op := f.Command.Op; {
 	case f.Timed == dems.ExpireHold:
@@ -213,6 +216,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 		change.Customer = ticket.Customer
 		change.CheckedIn = ticket.CheckedIn
 		change.Again = result.Again
+		change.Outside = op == dems.CheckIn && ticket.Outside
 		change.FormerPlaces = result.FormerPlaces
 		change.TicketType = ticket.TicketType
 		if len(result.Tickets) > 1 {

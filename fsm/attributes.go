@@ -231,7 +231,11 @@ func (e *event) hash() hash {
 	}
 
 	holdsAndWaits := uint64(e.held())<<32 | uint64(e.waiting())
-	return hashOf(eventSeed, e.tag, seats, e.version, holdsAndWaits, e.revision, e.scheduleVersion)
+	h := hashOf(eventSeed, e.tag, seats, e.version, holdsAndWaits, e.revision, e.scheduleVersion)
+	if dayEnded := e.dayEnded.Value(); dayEnded != 0 {
+		return hashOf(eventSeed, h.Hi, h.Lo, dayEnded)
+	}
+	return h
 }
 
 // detailsHash returns the hash of the details, or zero if there are none. They are a separate record of the digest, so

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"cmp"
+
 	"dems"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
@@ -11,16 +13,23 @@ import (
 //	unused ── checkIn ──► inside ── checkOut ──► outside ── checkIn ──► inside
 //
 // undoCheckIn, and a move to another event, make it unused again.
+//
+// The scans of a door that was offline arrive late, and in no order with those of other doors. From level 11 on, the
+// latest scan decides whether a guest is inside, and not the one that arrives last. See isOvertaken.
 
 // checkIn is the first scan that let a ticket in.
 type checkIn struct {
 	time    packed.Uint48 // in Unix milliseconds; see timeOfScan
+	passed  packed.Uint48 // when the guest last left or returned; 0 until then, and below level 11
 	outside bool
 	by      dems.UserID
 }
 
 func (c checkIn) hash(e *event, number uint64) hash {
 	h := hashOf(checkInSeed, e.tag, number, c.time.Value(), userTag(c.by))
+	if passed := c.passed.Value(); passed != 0 {
+		h = hashOf(checkInSeed, h.Hi, h.Lo, passed)
+	}
 	if c.outside {
 		return hashOf(checkInSeed, h.Hi, h.Lo)
 	}
@@ -73,11 +82,41 @@ func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (sea
 // the check-in instead would leave a used ticket valid.
 func timeOfScan(command *dems.Command) uint64 {
 	received := milliseconds(command.Time)
-	if command.ScannedAt.IsZero() {
+	scanned := cmp.Or(command.ScannedAt, command.PassedAt)
+	if scanned.IsZero() {
 		return received
 	}
 	earliest := milliseconds(command.Time.Add(-dems.MaxScanAge))
-	return min(max(milliseconds(command.ScannedAt), earliest), received)
+	return min(max(milliseconds(scanned), earliest), received)
+}
+
+// timeOfPassage returns when the guest of command, a check-in or a check-out, passed the door. A time in the future or
+// beyond dems.MaxScanAge suggests a wrong clock, so such a scan counts as made on arrival, like one without a time.
+func timeOfPassage(command *dems.Command) uint64 {
+	passed := command.PassedAt
+	if passed.IsZero() && command.Op == dems.CheckIn {
+		passed = command.ScannedAt
+	}
+	if passed.After(command.Time) || passed.Before(command.Time.Add(-dems.MaxScanAge)) {
+		passed = command.Time
+	}
+	return milliseconds(passed)
+}
+
+// isOvertaken reports whether the guest of scan has left or returned, or the day of e has ended, since the passage that
+// command reports. The command then must not change whether the guest is inside.
+func (e *event) isOvertaken(scan checkIn, command *dems.Command) bool {
+	// A front end whose clock was ahead may have stored a time in the future. That must not overtake live scans, or a
+	// ticket would stay outside and admit any number of guests.
+	latest := min(max(scan.passed.Value(), e.dayEnded.Value()), milliseconds(command.Time))
+	return timeOfPassage(command)+uint64(dems.ScanTolerance.Milliseconds()) < latest
+}
+
+// notePassage records in scan when its guest has left or returned by command.
+func (m *Machine) notePassage(scan *checkIn, command *dems.Command) {
+	if feature.Has(m.Level(), feature.OrderedScans) {
+		scan.passed = packed.NewUint48(timeOfPassage(command))
+	}
 }
 
 // isMeantBy reports whether command, a check-out or an undo, refers to the check-in c. A scanner that was offline sends
@@ -97,11 +136,17 @@ func (m *Machine) operateCheckIn(command *dems.Command, result *dems.Result) dem
 	switch {
 	case !isUsed:
 		scan = checkIn{time: packed.NewUint48(timeOfScan(command)), by: command.By}
-	case scan.outside:
-		scan.outside, result.Again = false, true
-	default:
+		scan.outside = g.event.isOvertaken(scan, command) // the day has ended since
+	case !scan.outside && command.PassedAt.IsZero():
 		m.answerWith(result, &g, &scan)
 		return dems.AlreadyCheckedIn
+	case g.event.isOvertaken(scan, command):
+		// The guest did return, so the scanner has no conflict to report. But a later scan says where they are now.
+		result.Again = true
+	default:
+		// With PassedAt, the ticket may still be inside, because the door by which its guest left is offline.
+		scan.outside, result.Again = false, true
+		m.notePassage(&scan, command)
 	}
 
 	m.setCheckIn(&g, &scan)
@@ -112,7 +157,7 @@ func (m *Machine) operateCheckIn(command *dems.Command, result *dems.Result) dem
 
 func (m *Machine) operateCheckOut(command *dems.Command, result *dems.Result) dems.Code {
 	if command.All {
-		return m.checkOutAll(command.Event, result)
+		return m.checkOutAll(command, result)
 	}
 
 	g, code := m.scannedTicket(command, result)
@@ -127,18 +172,30 @@ func (m *Machine) operateCheckOut(command *dems.Command, result *dems.Result) de
 	if !isUsed || scan.outside {
 		return dems.NotInside
 	}
+	if g.event.isOvertaken(scan, command) { // the guest has returned since
+		m.answerWith(result, &g, &scan)
+		return dems.OtherCheckIn
+	}
 
 	scan.outside = true
+	m.notePassage(&scan, command)
 	m.setCheckIn(&g, &scan)
 	result.Outcome = dems.CheckedOut
 	m.answerWith(result, &g, &scan)
 	return dems.OK
 }
 
-func (m *Machine) checkOutAll(key dems.EventKey, result *dems.Result) dems.Code {
-	_, e := m.find(key)
+func (m *Machine) checkOutAll(command *dems.Command, result *dems.Result) dems.Code {
+	state, e := m.find(command.Event)
 	if e == nil {
 		return dems.EventNotFound
+	}
+
+	// The time is stored even if nobody is inside, because every check-in may still be waiting at an offline door.
+	if feature.Has(m.Level(), feature.OrderedScans) {
+		e = m.openEvent(state, e)
+		e.dayEnded = packed.NewUint48(milliseconds(command.Time))
+		m.closeEvent(state, e)
 	}
 
 	count := e.checkIns.Len() - int(e.outside)

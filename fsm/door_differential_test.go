@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // TestDoorAgainstModel raises clusters to level 9. Door scanners that were offline send their scans late, with the
@@ -46,6 +47,68 @@ func TestDoorAgainstModel(t *testing.T) {
 		c.feedConsumer.compare(c.first.Picture())
 		return c
 	})
+}
+
+// TestOrderedScansAgainstModel sends the scans of a few tickets in no order, before and after the raise to level 11.
+func TestOrderedScansAgainstModel(t *testing.T) {
+	wanted := []string{
+		"a first check-in stays outside", "a return stays outside", "a check-out is overtaken", "a ticket that is inside is admitted",
+	}
+
+	runComparisons(t, minSeeds(2), wanted, func(t *testing.T, seed uint64) *comparison {
+		c, listed := newComparison(t, seed), map[dems.EventKey]version{}
+		c.leaveLevel1(cluster.Level10)
+		c.drawsOwn = true
+		c.drawsOrders = true
+		c.drawsPlaces = true
+		c.drawsLateScans = true
+		c.script = c.allPlans()
+		c.allowOfflineDoors(true)
+		for round := range 60 {
+			if round == 15 {
+				c.applyRaise(cluster.Level11)
+				c.closeCustomWhenOver(false) // the events are in 2019
+			}
+			c.step()
+			for range 8 {
+				c.scanOutOfOrder()
+			}
+			c.compareDoorLists(listed)
+			if round%20 == 10 {
+				c.restore()
+			}
+		}
+		c.feedConsumer.compare(c.first.Picture())
+		return c
+	})
+}
+
+// scanOutOfOrder sends a check-in, a check-out or an undo for one of the first tickets, or ends the day of its event.
+func (c *comparison) scanOutOfOrder() {
+	c.t.Helper()
+	tickets := c.model.all().Tickets
+	if len(tickets) == 0 {
+		return
+	}
+
+	t := anyOf(c, tickets[:min(3, len(tickets))])
+	op := anyOf(c, []dems.Op{dems.CheckIn, dems.CheckIn, dems.CheckIn, dems.CheckOut, dems.CheckOut, dems.UndoCheckIn})
+	command := dems.Command{Op: op, By: c.managerOf(t.Event), Event: t.Event}
+	command.Ticket = t.Number
+	at := anyOf(c, []time.Time{c.anyScanTime(), c.now.Add(-dems.ScanTolerance), c.now.Add(-dems.ScanTolerance - time.Millisecond)})
+	switch {
+	case op == dems.CheckOut && c.oneIn(4):
+		command.Ticket, command.All = 0, true
+	case op == dems.CheckIn && c.oneIn(2):
+		command.ScannedAt = at
+	case op != dems.UndoCheckIn && c.model.has(feature.OrderedScans) && !c.oneIn(4):
+		command.PassedAt = at
+	}
+
+	if op == dems.CheckIn && !command.PassedAt.IsZero() && !t.CheckedIn.IsZero() && !t.Outside {
+		c.happened["a ticket that is inside is admitted"]++
+	}
+	c.propose(c.timed([]dems.Command{command}))
 }
 
 func allowingOfflineDoors(allows bool) cluster.Change {
@@ -98,7 +161,14 @@ func (c *comparison) scanLate() {
 
 func (c *comparison) noteLateScan(fact *cluster.Fact) {
 	command, result := &fact.Command, &fact.Result
+	staysOutside := command.Op == dems.CheckIn && result.Code == dems.OK && result.Tickets[0].Outside
 	switch {
+	case staysOutside && result.Again:
+		c.happened["a return stays outside"]++
+	case staysOutside:
+		c.happened["a first check-in stays outside"]++
+	case result.Code == dems.OtherCheckIn && command.ScannedAt.IsZero():
+		c.happened["a check-out is overtaken"]++
 	case command.ScannedAt.IsZero():
 	case command.Op != dems.CheckIn:
 		c.happened["late "+command.Op.String()+" "+result.Code.String()]++

@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"dems"
 	"dems/cluster"
@@ -18,6 +19,128 @@ func TestLevel8RefusesLevel9(t *testing.T) {
 	s.wantCode(dems.UpgradeRequired, scan)
 	if refused := s.change(allowingOfflineDoors(true)); refused == "" {
 		t.Error("a cluster at level 8 has accepted offlineDoors")
+	}
+}
+
+// TestLateScansKeepTheirOrder sends the scans of one ticket. Its times are counted from testTime.
+func TestLateScansKeepTheirOrder(t *testing.T) {
+	const minute, day = time.Minute, 24 * time.Hour
+	type step struct {
+		op                dems.Op
+		all               bool
+		scanned, passed   time.Duration // 0 omits the parameter
+		arrives           time.Duration
+		wantCode          dems.Code
+		wantCodeAtLevel10 dems.Code
+	}
+	enter := step{op: dems.CheckIn}
+	endDay := step{op: dems.CheckOut, all: true, arrives: 60 * minute}
+	const tooNew = dems.UpgradeRequired
+
+	for name, test := range map[string]struct {
+		steps                           []step
+		wantInside, wantInsideAtLevel10 bool
+	}{
+		"a check-in from before the end of the day": {
+			steps:               []step{endDay, {op: dems.CheckIn, scanned: 10 * minute, arrives: 90 * minute}},
+			wantInsideAtLevel10: true,
+		},
+		"a return from before the end of the day": {
+			steps: []step{
+				enter, {op: dems.CheckOut, arrives: 5 * minute}, endDay,
+				{op: dems.CheckIn, scanned: 10 * minute, arrives: 90 * minute},
+			},
+			wantInsideAtLevel10: true,
+		},
+		"a return from before the guest left again": {
+			steps: []step{
+				enter, {op: dems.CheckOut, arrives: 20 * minute}, {op: dems.CheckIn, scanned: 10 * minute, arrives: 90 * minute},
+			},
+			wantInsideAtLevel10: true,
+		},
+		"a check-in from after the end of the day": {
+			steps:      []step{endDay, {op: dems.CheckIn, scanned: 70 * minute, arrives: 90 * minute}},
+			wantInside: true, wantInsideAtLevel10: true,
+		},
+		"a clock that is slightly behind": {
+			steps:      []step{endDay, {op: dems.CheckIn, scanned: 60*minute - dems.ScanTolerance, arrives: 61 * minute}},
+			wantInside: true, wantInsideAtLevel10: true,
+		},
+		"a clock that is far behind": {
+			steps:      []step{endDay, {op: dems.CheckIn, scanned: -8 * day, arrives: 90 * minute}},
+			wantInside: true, wantInsideAtLevel10: true,
+		},
+		"a front end whose clock was ahead": {
+			steps:      []step{endDay, {op: dems.CheckIn, scanned: 10 * minute, arrives: 10*minute + time.Second}},
+			wantInside: true, wantInsideAtLevel10: true,
+		},
+		"a check-out from before the return": {
+			steps: []step{
+				enter,
+				{op: dems.CheckIn, scanned: 20 * minute, arrives: 30 * minute, wantCode: dems.AlreadyCheckedIn, wantCodeAtLevel10: dems.AlreadyCheckedIn},
+				{op: dems.CheckIn, passed: 20 * minute, arrives: 30 * minute, wantCodeAtLevel10: tooNew},
+				{op: dems.CheckOut, passed: 10 * minute, arrives: 40 * minute, wantCode: dems.OtherCheckIn, wantCodeAtLevel10: tooNew},
+			},
+			wantInside: true, wantInsideAtLevel10: true,
+		},
+		"a check-out from after the return": {
+			steps: []step{
+				enter,
+				{op: dems.CheckIn, passed: 20 * minute, arrives: 30 * minute, wantCodeAtLevel10: tooNew},
+				{op: dems.CheckOut, passed: 25 * minute, arrives: 40 * minute, wantCodeAtLevel10: tooNew},
+			},
+			wantInsideAtLevel10: true,
+		},
+		"a check-out from before the next morning": {
+			steps: []step{
+				enter, endDay, {op: dems.CheckIn, arrives: day},
+				{op: dems.CheckOut, passed: 10 * minute, arrives: day + minute, wantCode: dems.OtherCheckIn, wantCodeAtLevel10: tooNew},
+			},
+			wantInside: true, wantInsideAtLevel10: true,
+		},
+	} {
+		for _, level := range []cluster.Level{cluster.Level10, cluster.Level11} {
+			t.Run(fmt.Sprint(name, " at level ", level), func(t *testing.T) {
+				s := level3Scenario(t)
+				s.ok(s.event("gala", 9, dems.Details{}), s.bookOrder("ann/o", "gala*1"))
+				code := s.ticketCode("ann", 1)
+				s.change(raiseToLevel(level))
+
+				for i, step := range test.steps {
+					command := s.scan("gala", code)
+					command.Op, command.Time = step.op, testTime.Add(step.arrives)
+					if step.all {
+						command.By, command.Code, command.All = user(testManager), dems.TicketCode{}, true
+					}
+					if step.scanned != 0 {
+						command.ScannedAt = testTime.Add(step.scanned)
+					}
+					if step.passed != 0 {
+						command.PassedAt = testTime.Add(step.passed)
+					}
+					want := step.wantCode
+					if level == cluster.Level10 {
+						want = step.wantCodeAtLevel10
+					}
+					if got := s.try(command).Code; got != want {
+						t.Fatalf("step %d: %s, want %s", i, got, want)
+					}
+					if restoredFrom(t, s.machine).Digest() != s.machine.Digest() {
+						t.Fatalf("step %d: a snapshot of the state has another digest", i)
+					}
+				}
+
+				wantInside := test.wantInside
+				if level == cluster.Level10 {
+					wantInside = test.wantInsideAtLevel10
+				}
+				if wantInside {
+					s.wantCode(dems.AlreadyCheckedIn, s.scan("gala", code))
+				} else if !s.ok(s.scan("gala", code)).Again {
+					t.Error("the ticket was unused, want it outside")
+				}
+			})
+		}
 	}
 }
 

@@ -39,6 +39,7 @@ type event struct {
 	waits    packed.Map[wait]    // by number
 	seating  *eventSeating       // nil without a plan
 	types    *seatTypes          // nil while no seat has a ticket type
+	dayEnded packed.Uint48       // when everybody was last checked out, in Unix milliseconds; from level 11 on
 
 	// The remaining fields are derived from those above.
 

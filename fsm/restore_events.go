@@ -21,7 +21,7 @@ func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
 	m := in.machine
 	e := &event{}
 	var bookings uint64
-	eventFields(c, e, &bookings)
+	eventFields(c, e, &bookings, in.level)
 	if !e.key.Valid() || !m.cities.Has(e.key.ID.City) {
 		return bad("an event with an invalid key")
 	}

@@ -31,14 +31,31 @@ func cityFields(c *cluster.Codec, s *cityState) {
 
 // eventFields encodes an event with the number of booking records that follow it. An event with a custom ID has its
 // details here and not in a revision record, because its bookings and its position depend on its date.
-func eventFields(c *cluster.Codec, e *event, bookings *uint64) {
+func eventFields(c *cluster.Codec, e *event, bookings *uint64, level cluster.Level) {
 	c.Event(&e.key)
 	attributeFields(c, &e.attributes)
 	if e.key.ID.IsOwn() {
 		revisionFields(c, &e.attributes)
 		c.Uint(&e.scheduleVersion)
 	}
-	c.Uints(&e.version, bookings)
+	c.Uint(&e.version)
+	taggedTimeFields(c, &e.dayEnded, level)
+	c.Uint(bookings)
+}
+
+// taggedTimeFields encodes the tagged list of an event or a check-in, whose only field is a time that orders late scans.
+func taggedTimeFields(c *cluster.Codec, at *packed.Uint48, level cluster.Level) {
+	if !feature.Has(level, feature.OrderedScans) {
+		return
+	}
+
+	const timeTag cluster.Tag = 1
+	list := c.Tagged()
+	if list.Field(timeTag, at.Value() != 0) {
+		uint48Fields(c, at)
+		c.Check(at.Value() != 0, "an empty time")
+	}
+	list.End()
 }
 
 // bookingRecord is one ticket of the event before it.
@@ -267,6 +284,7 @@ type checkInRecord struct {
 func checkInFields(c *cluster.Codec, r *checkInRecord, level cluster.Level) {
 	c.Event(&r.event)
 	c.Uint(&r.ticket)
+	taggedTimeFields(c, &r.passed, level)
 	uint48Fields(c, &r.time)
 	c.User(&r.by)
 	if feature.Has(level, feature.Tickets) {

@@ -79,7 +79,7 @@ func (o *snapshotWriter) writeEvents(m *state) {
 		}
 
 		bookings := uint64(e.booked())
-		o.record(eventBlock, func(c *cluster.Codec) { eventFields(c, e, &bookings) })
+		o.record(eventBlock, func(c *cluster.Codec) { eventFields(c, e, &bookings, m.Level()) })
 
 		previous := uint64(0)
 		for number, booking := range e.bookings.All() {

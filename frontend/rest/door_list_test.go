@@ -91,3 +91,35 @@ func TestLateScans(t *testing.T) {
 	door.expectBatch("201", `{"op":"checkIn","eventType":"seminar","eventID":"TOR:pan",`+code[1:]+`,"scannedAt":"1969-01-01T00:00:00Z"}`)
 	s.expect(200, "GET /v1/changes", "", checkedIn, lacks(`"time":"`+at), lacks("scannedAt"), lacks("1970-"))
 }
+
+// Scans that arrive out of order leave a guest where the latest one says, and the change feed shows where that is.
+func TestScansOutOfOrder(t *testing.T) {
+	s := newDesk(t)
+	door, tickets := s.as("TORD:gate"), s.buy("/v1/customers/TORC:ann/orders/o", panItem)
+	in, out := "POST "+pan+"/check-ins", "POST "+pan+"/check-outs"
+
+	var first struct{ Ticket struct{ CheckedIn time.Time } }
+	if _, body := door.send(in, `{"code":"`+tickets[0].Code+`"}`); json.Unmarshal([]byte(body), &first) != nil {
+		t.Fatalf("the check-in returns %s", body)
+	}
+	// scan returns the body of a request for tickets[i], whose parameter is some minutes in the past.
+	scan := func(i int, parameter string, minutes time.Duration) string {
+		at := first.Ticket.CheckedIn.Add(-minutes * time.Minute).Format(time.RFC3339Nano)
+		return `{"code":"` + tickets[i].Code + `","` + parameter + `":"` + at + `"}`
+	}
+
+	door.expect(400, in, `{"code":"`+tickets[0].Code+`","passedAt":"19:02"}`, "passedAt")
+	s.expect(400, out, `{"all":true,"passedAt":"2027-03-05T19:02:07Z"}`, "passedAt")
+	door.expect(409, out, scan(0, "passedAt", 20), "upgrade_required")
+	s.expect(200, "POST /v1/cluster/upgrade", "")
+
+	door.expect(409, in, scan(0, "scannedAt", 10), "already_checked_in")
+	door.expect(201, in, scan(0, "passedAt", 10), `"again":true`, lacks(`"outside"`))
+	door.expect(409, out, scan(0, "passedAt", 20), "other_check_in")
+	s.expect(200, "GET /v1/changes", "", `"passedAt"`, lacks(`"outside"`))
+
+	s.expect(201, out, `{"all":true}`, `"count":1`)
+	door.expect(201, in, scan(1, "scannedAt", 10), `"outside":true`)
+	s.expect(200, "GET /v1/changes", "", `"outside":true`)
+	door.expect(201, in, `{"code":"`+tickets[1].Code+`"}`, `"again":true`, lacks(`"outside"`))
+}

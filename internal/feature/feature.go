@@ -118,6 +118,8 @@ const (
 	ErasedWaits
 	// CustomClosing means that a setting closes the sales of events with custom IDs when they are over.
 	CustomClosing
+	// OrderedScans means that a scan which arrives late doesn't override a later one, or the end of a day.
+	OrderedScans
 )
 
 // levels has the first level of each feature.
@@ -133,7 +135,7 @@ var levels = [...]uint8{
 	OfflineDoors: 9, LateScans: 9, OneEnd: 9, SkippedNumbers: 9, VisitorNotices: 9,
 	ReadsOutsideState: 10, Contacts: 10, Outbox: 10,
 	SpentProofs: 11, Countdown: 11, GuardedRemovals: 11, KeptCapacity: 11, MovingCloses: 11, KeptTypes: 11, WaitingTypes: 11,
-	ExtendedOffers: 11, WaitingListMail: 11, ErasedWaits: 11, CustomClosing: 11,
+	ExtendedOffers: 11, WaitingListMail: 11, ErasedWaits: 11, CustomClosing: 11, OrderedScans: 11,
 }
 
 // versions has the first version of DEMS that knows each level.

@@ -84,7 +84,7 @@ func TestEveryParameterIsCarried(t *testing.T) {
 		for p := range op.Parameters().All() {
 			want, got := *request.Field(p), members[p.String()]
 			// extendedRequests leaves these empty in some requests.
-			if (selectsTickets(op, p) || p == dems.ParamCheckedIn) && want == "" && got == nil {
+			if (selectsTickets(op, p) || p == dems.ParamCheckedIn || p == dems.ParamPassedAt) && want == "" && got == nil {
 				continue
 			}
 			_, isNumber := got.(float64)
@@ -174,7 +174,7 @@ func extendedRequests() (requests []dems.Request) {
 				scan := draw.ExtendedRequest(op)
 				scan.Code, *scan.Field(p) = "", text
 				if p == dems.ParamAll { // it concerns no single check-in
-					scan.CheckedIn = ""
+					scan.CheckedIn, scan.PassedAt = "", ""
 				}
 				requests = append(requests, scan)
 			}

@@ -136,6 +136,10 @@ func Command(t *rapid.T) dems.Command {
 			if own(t) && !c.All {
 				c.ScannedAt = time.UnixMilli(rapid.Int64Range(0, 1<<42).Draw(t, "scanned at")).UTC()
 			}
+		case dems.ParamPassedAt:
+			if own(t) && !c.All {
+				c.PassedAt = time.UnixMilli(rapid.Int64Range(0, 1<<42).Draw(t, "passed at")).UTC()
+			}
 		case dems.ParamFromOrder:
 			if own(t) {
 				c.FromOrder = &dems.OrderKey{Customer: User(t, dems.Customer), ID: "guest-cart"}

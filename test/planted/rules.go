@@ -64,7 +64,8 @@ var (
 			if BUG { m.addTickets(g.event, next, g.tickets, places) } else { number = m.book(g.event, next, 1, places) }`})
 	// SecondReturn makes nodes forget that a guest who stepped out has returned.
 	SecondReturn = Simulated.add("second-return",
-		after("fsm/door.go", "scan.outside, result.Again = false, true", "scan.outside = true"))
+		after("fsm/door.go", "result.Outcome = dems.CheckedIn",
+			"if result.Again { stored := scan; stored.outside = true; m.setCheckIn(&g, &stored) }"))
 	// Unsalted makes nodes ignore the salts of leaders, so a history that goes back issues its codes again.
 	Unsalted = Simulated.add("unsalted-codes", skip("fsm/machine.go", "m.useSalt(entry.Salt)"))
 )

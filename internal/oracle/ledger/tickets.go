@@ -22,12 +22,14 @@ func (l *Ledger) useTicket(e *event, c *dems.Change) {
 	switch {
 	case c.Op == dems.CancelTicket:
 		l.cancel(e, c.Customer, t)
-	case c.Op == dems.CheckIn && t.isInside():
+	case c.Op == dems.CheckIn && t.isInside() && c.PassedAt.IsZero():
 		l.objectf("ticket %d is checked in twice", t.number)
 	case c.Op == dems.CheckIn && c.CheckedIn.IsZero():
 		l.objectf("the check-in of ticket %d has no time", t.number)
-	case c.Op == dems.CheckIn && c.Again != t.outside:
+	case c.Op == dems.CheckIn && c.Again != t.isUsed():
 		l.objectf("the check-in of ticket %d is wrong about whether the guest returns", t.number)
+	case c.Outside && t.isInside():
+		l.objectf("a check-in puts ticket %d outside", t.number)
 	case c.Op == dems.CheckOut && !t.isInside():
 		l.objectf("ticket %d is not inside", t.number)
 	case c.Op == dems.UndoCheckIn && !t.isUsed():
@@ -35,7 +37,7 @@ func (l *Ledger) useTicket(e *event, c *dems.Change) {
 	case c.Op != dems.UndoCheckIn && t.isUsed() && !c.CheckedIn.Equal(t.checkedIn):
 		l.objectf("ticket %d loses its first check-in", t.number)
 	default:
-		e.checkIn(t, c.CheckedIn, c.Op == dems.CheckOut)
+		e.checkIn(t, c.CheckedIn, c.Op == dems.CheckOut || c.Outside)
 	}
 }
 

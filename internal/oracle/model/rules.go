@@ -78,7 +78,8 @@ func (s State) Do(c *dems.Command) (State, dems.Result) {
 	case s.level < r.level, isConditionalOrder && !s.has(feature.Tickets), c.FromOrder != nil && !s.has(feature.Ushering),
 		c.Plan != nil && c.Plan.Drawing != nil && !s.has(feature.Drawings),
 		c.Bookings == dems.Archive && !s.has(feature.Seasons), c.OverLimit && !s.has(feature.OverLimit),
-		!c.ScannedAt.IsZero() && !s.has(feature.LateScans), c.TicketTypes != "" && !s.has(feature.WaitingTypes):
+		!c.ScannedAt.IsZero() && !s.has(feature.LateScans), c.TicketTypes != "" && !s.has(feature.WaitingTypes),
+		!c.PassedAt.IsZero() && !s.has(feature.OrderedScans):
 		return s, refused(dems.UpgradeRequired)
 	}
 

@@ -38,6 +38,7 @@ type event struct {
 	details  *dems.Details // nil if none is set
 	revision revision
 	plan     naive.Plan // as its details name it
+	dayEnded instant    // when everybody was last checked out; see State.orderingTime
 }
 
 func (s State) find(key dems.EventKey) *event {

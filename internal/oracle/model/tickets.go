@@ -16,6 +16,7 @@ type ticket struct {
 	number  uint64      // 0 until it is known
 	scanner dems.UserID // who has checked it in, if anybody
 	scanned instant     // when; 0 until it is known
+	passed  instant     // when its guest last left or returned; see State.orderingTime
 
 	isOutside bool
 	isMoved   bool // it was rebooked, so it may be older than the tickets before it
@@ -65,6 +66,7 @@ func (t ticket) answer(key dems.EventKey, outcome dems.Outcome) dems.Result {
 func (t ticket) unscanned() ticket {
 	t.scanner = dems.UserID{}
 	t.scanned = 0
+	t.passed = 0
 	t.isOutside = false
 	return t
 }
@@ -207,8 +209,11 @@ func (s State) checkIn(c *dems.Command) (State, dems.Result) {
 	switch refusal := s.atDoor(c, e); {
 	case refusal.Code != dems.OK:
 		return s, refusal
-	case t.isOutside:
-		t.isOutside = false
+	case t.isOutside, t.isCheckedIn() && !c.PassedAt.IsZero():
+		if !isOutdated(c, e, t) {
+			t.isOutside = false
+			t.passed = s.orderingTime(c)
+		}
 		result := t.answer(e.key, dems.CheckedIn)
 		result.Again = true
 		return s.withTicket(e, t), result
@@ -219,6 +224,7 @@ func (s State) checkIn(c *dems.Command) (State, dems.Result) {
 	}
 
 	t.scanner = c.By
+	t.isOutside = isOutdated(c, e, t)
 	if s.observer != nil {
 		t.scanned = instantOf(admissionTime(c))
 	}
@@ -228,13 +234,43 @@ func (s State) checkIn(c *dems.Command) (State, dems.Result) {
 // admissionTime returns the time that a check-in records: that of its scan, if it lies within the last week.
 func admissionTime(c *dems.Command) time.Time {
 	weekAgo := c.Time.AddDate(0, 0, -7)
+	scanned := cmp.Or(c.ScannedAt, c.PassedAt)
 	switch {
-	case c.ScannedAt.IsZero(), c.ScannedAt.After(c.Time):
+	case scanned.IsZero(), scanned.After(c.Time):
 		return c.Time
-	case c.ScannedAt.Before(weekAgo):
+	case scanned.Before(weekAgo):
 		return weekAgo
 	}
-	return c.ScannedAt
+	return scanned
+}
+
+// passageTime returns when the guest of c passed the door: the time that c states, if it lies within the last week.
+func passageTime(c *dems.Command) time.Time {
+	stated := c.PassedAt
+	if c.Op == dems.CheckIn {
+		stated = cmp.Or(c.PassedAt, c.ScannedAt)
+	}
+	if age := c.Time.Sub(stated); age < 0 || age > 7*24*time.Hour {
+		return c.Time
+	}
+	return stated
+}
+
+// orderingTime returns the time that c leaves behind for comparison with late scans. It is 0 at a level that doesn't
+// compare them, and in a drill, which sends none.
+func (s State) orderingTime(c *dems.Command) instant {
+	if s.observer == nil || !s.has(feature.OrderedScans) {
+		return 0
+	}
+	return instantOf(passageTime(c))
+}
+
+// isOutdated reports whether the scan c is more than five seconds older than both its own arrival and the latest news of
+// the ticket t.
+func isOutdated(c *dems.Command, e *event, t ticket) bool {
+	limit := passageTime(c).Add(5 * time.Second)
+	news := max(t.passed, e.dayEnded)
+	return news != 0 && limit.Before(c.Time) && instantOf(limit) < news
 }
 
 // otherCheckIn returns the rejection of a late check-out or undo that is meant for another check-in than that of t. It
@@ -261,7 +297,7 @@ func (s State) undoCheckIn(c *dems.Command) (State, dems.Result) {
 
 func (s State) checkOut(c *dems.Command) (State, dems.Result) {
 	if e := s.find(c.Event); c.All && e != nil {
-		return s.checkOutAll(*e)
+		return s.checkOutAll(c, *e)
 	}
 
 	e, t := s.findTicket(c.Ticket)
@@ -274,13 +310,20 @@ func (s State) checkOut(c *dems.Command) (State, dems.Result) {
 	if !t.isCheckedIn() || t.isOutside {
 		return s, refused(dems.NotInside)
 	}
+	if isOutdated(c, e, t) {
+		result := t.answer(e.key, dems.NoOutcome)
+		result.Code = dems.OtherCheckIn
+		return s, result
+	}
 
 	t.isOutside = true
+	t.passed = s.orderingTime(c)
 	return s.withTicket(e, t), t.answer(e.key, dems.CheckedOut)
 }
 
-func (s State) checkOutAll(e event) (State, dems.Result) {
+func (s State) checkOutAll(c *dems.Command, e event) (State, dems.Result) {
 	view := e.view()
+	e.dayEnded = s.orderingTime(c)
 	e.bookings = slices.Clone(e.bookings)
 	for i, t := range e.bookings {
 		e.bookings[i].isOutside = t.isCheckedIn()

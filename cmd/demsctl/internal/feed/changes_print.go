@@ -192,6 +192,9 @@ func changeSubject(c *dems.Change, nameOf func(string) string) string {
 		subject += " again"
 	}
 	subject += cli.WithParty(party) + cli.Prefixed(", type ", c.TicketType)
+	if c.Outside {
+		subject += ", now outside"
+	}
 	if c.Position != 0 {
 		subject += fmt.Sprintf(", position %d", c.Position)
 	}
