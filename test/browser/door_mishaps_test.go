@@ -4,7 +4,10 @@ package browser
 
 import (
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +19,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"dems"
 	"dems/test/internal/harness"
 )
 
@@ -151,6 +155,67 @@ func testDoorOnSecondDay(t *testing.T, v *venue) {
 		}
 	}
 	w.auditDoor("second-day")
+}
+
+// testDoorOrdersLateScans uploads scans after other doors have scanned the same tickets, or the day has ended. Each guest
+// must end up where their latest scan says.
+func testDoorOrdersLateScans(t *testing.T, v *venue) {
+	v.raiseLevel()
+	codes := v.stageDoorTickets(3)
+	checkOuts := "/v1/events/" + doorTonight + "/check-outs"
+	anHourAgo := time.Now().Add(-time.Hour)
+	v.checkInAtGate2(codes[0], anHourAgo)
+	v.checkInAtGate2(codes[1], anHourAgo)
+	w := v.openReadyDoor()
+
+	// The first guest has left by gate 2, which is offline too, and uploads that only after this door's return.
+	v.goOffline(w)
+	w.scan(codes[0])
+	w.click("Admit anyway")
+	w.showsIn(".status", "1 scan waiting")
+	v.setNetwork(passOn)
+	w.has(1, ".attention .note")
+	w.awaitUploads()
+	w.awaitNotStored(scansTable, codes[0])
+	late := httptest.NewRequest(http.MethodPost, "http://127.0.0.1"+checkOuts,
+		strings.NewReader(fmt.Sprintf(`{"code":%q,"passedAt":%q}`, codes[0], time.Now().Add(-time.Minute).Format(time.RFC3339))))
+	late.Header.Set("Content-Type", "application/json")
+	late.Header.Set("Dems-User", "TORD:gate-2")
+	response := httptest.NewRecorder()
+	v.frontEnd.ServeHTTP(response, late)
+	if !strings.Contains(response.Body.String(), `"code":"other_check_in"`) {
+		t.Errorf("the late check-out returns %s, want other_check_in", response.Body)
+	}
+
+	// The third guest enters and the second leaves. Before the upload, the day ends and the second guest returns.
+	v.goOffline(w)
+	w.scan(codes[2])
+	w.showsIn(".status", "1 scan waiting")
+	w.click("Leaving")
+	w.scan(codes[1])
+	w.showsIn(".status", "2 scans waiting")
+	time.Sleep(dems.ScanTolerance + time.Second) // the cluster has the real clock
+	v.mustSend(clerk, http.MethodPost, checkOuts, `{"all":true}`)
+	v.checkInAtGate2(codes[1], time.Now().Add(time.Second))
+	v.setNetwork(passOn)
+	w.awaitUploads()
+	w.has(1, ".attention .note") // still the first guest
+	if tickets := v.tickets(doorTonight); tickets[1].Outside || !tickets[2].Outside {
+		t.Errorf("the tickets are %+v, want the second inside and the third outside", tickets)
+	}
+
+	// The third guest returns, but the scan has a time from before the end of the day.
+	v.setNetwork(onlyFor("POST", func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		body, _ := io.ReadAll(r.Body)
+		misdated := regexp.MustCompile(`"scannedAt":"[^"]*"`).
+			ReplaceAllString(string(body), fmt.Sprintf(`"scannedAt":%q`, anHourAgo.Format(time.RFC3339)))
+		r.Body, r.ContentLength = io.NopCloser(strings.NewReader(misdated)), int64(len(misdated))
+		frontEnd.ServeHTTP(rw, r)
+	}))
+	w.click("Entering")
+	w.scan(codes[2])
+	w.showsScanResult("Admit again")
+	v.expectEventually(doorTonight, `"inside":2`)
 }
 
 // testPageDoorSounds records the door's tones: a high one (1,320 Hz) admits a guest, and two low ones (260 Hz) reject

@@ -38,6 +38,7 @@ func TestOfflineDoor(t *testing.T) {
 		"ended database":          testDoorWithEndedDatabase,
 		"late rejection":          testDoorWarnsOfLateRejection,
 		"second day":              testDoorOnSecondDay,
+		"scans out of order":      testDoorOrdersLateScans,
 		"keyboard layouts":        testDoorWithOtherLayouts,
 		"two tabs":                testDoorInTwoTabs,
 		"forbidden storage":       testDoorWithoutStorage,
@@ -77,6 +78,12 @@ func startVenue(t *testing.T, p *consoleProxy) *venue {
 }
 
 func (v *venue) setNetwork(fault proxyFault) { v.network.Store(&fault) }
+
+// raiseLevel takes the cluster from the floor to the highest feature level.
+func (v *venue) raiseLevel() {
+	v.t.Helper()
+	v.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade", "")
+}
 
 // onlyFor applies a fault to the requests whose method and path contain a text.
 func onlyFor(text string, fault proxyFault) proxyFault {

@@ -47,6 +47,7 @@ type twinTicket struct {
 // both after the uploads.
 func testDoorDecidesAsServer(t *testing.T, v *venue) {
 	const perEvent = 3
+	v.raiseLevel()
 	events := []string{"seminar/TOR:a", "seminar/TOR:b"}
 	var twins []twinTicket
 	for _, event := range events {

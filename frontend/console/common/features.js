@@ -5,6 +5,7 @@ const firstLevels = {
   erasedWaits: 11,
   keptCapacity: 11,
   movingCloses: 11,
+  orderedScans: 11,
   waitingTypes: 11,
 };
 

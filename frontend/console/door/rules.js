@@ -1,7 +1,7 @@
 // How a door decides without the server. The rules for tickets are those of fsm/door.go. This module does no I/O, and
 // has no clock.
 
-import {eventAsked, hasPassed, isEffect, isSameTime, isTurnedAway, needsCode, ticketOf} from './scan.js';
+import {eventAsked, hasPassed, isEffect, isOvertaken, isSameTime, isTurnedAway, needsCode, ticketOf} from './scan.js';
 
 /** @typedef {import('./scan.js').Scan} Scan */
 /** @typedef {import('./scan.js').Ticket} Ticket */
@@ -175,7 +175,7 @@ function confirmed(scan, {outcome, ticket: named}, ticket) {
     case 'checkedIn':
     case 'returned':
     case 'already_checked_in':
-      return {...ticket, ...named, outside: false};
+      return {...ticket, ...named, outside: Boolean(named?.outside)}; // the guest of a late check-in may have left
     case 'checkedOut':
     case 'not_inside':
       return named || ticket?.checkedIn ? {...ticket, ...named, outside: true} : ticket;
@@ -330,7 +330,7 @@ export function settle(scans, scan, result) {
     return [scan, undo];
   }
 
-  const isAsIntended = result.outcome === 'not_inside' || result.outcome === 'not_checked_in';
+  const isAsIntended = result.outcome === 'not_inside' || result.outcome === 'not_checked_in' || isOvertaken(scan);
   if (wasDue && !isAsIntended && !scan.isCorrection) {
     scan.state = 'conflict';
   }
@@ -376,6 +376,26 @@ export function strayCheckIn({scans, lists}, scan) {
   };
   const overtakes = (/** @type {Scan} */ next) => next.state === 'open' || (hasPassed(next) && !undoesAnother(next));
   return isOwn && isInside(ticket) && !laterThan(scans, scan).some(overtakes) ? ticket : undefined;
+}
+
+/**
+ * unrecordedPassage returns when the guest of scan passed the door, if the result shows that the server lacks that.
+ * @param {Scan[]} scans
+ * @param {Scan} scan
+ */
+export function unrecordedPassage(scans, scan) {
+  const {state, time, rescannedAt = time, ruling, result} = scan;
+  if (!result || !hasPassed(scan) || laterThan(scans, scan).some(hasPassed)) {
+    return undefined;
+  }
+  const passedAt = ruling ? rescannedAt : result.time; // without a ruling, the guest has waited for the result
+
+  // The guest may have left by a door that is still offline. Its check-out must not count them as outside.
+  const isRejected = state === 'conflict' && result.outcome === 'already_checked_in';
+
+  // The request has an earlier time than the passage, because it is a retry or the clock was behind.
+  const isMisdated = isOvertaken(scan) && passedAt > time;
+  return isRejected || isMisdated ? passedAt : undefined;
 }
 
 /**

@@ -40,14 +40,15 @@
  * @property {'in' | 'out' | 'undo'} kind
  * @property {'open' | 'due' | 'conflict' | 'closed'} state
  * @property {number} time
+ * @property {number} [rescannedAt] when its ticket was last scanned again, which has retried the same request
  * @property {string[]} events the keys of the events at which the ticket may be valid, in the order of asking
  * @property {number} asked the index of the event whose response is the result, or 0 until then
- * @property {Proof & {scannedAt?: string, checkedIn?: string}} request never changes once it has been sent
+ * @property {Proof & {scannedAt?: string, checkedIn?: string, passedAt?: string}} request never changes once sent
  * @property {string} [hash] of the ticket's code
  * @property {Ticket} [before] the ticket as the door knew it when it was scanned
  * @property {boolean} [isSent] a request may have reached the server while the guest was waiting
  * @property {string} [undoes] the ID of the scan that this one takes back
- * @property {boolean} [isCorrection] the door itself takes back the check-in of a guest whom it has turned away
+ * @property {boolean} [isCorrection] the door has made it, because a result doesn't match where the guest is
  * @property {Ruling} [ruling]
  * @property {Result} [result]
  */
@@ -92,6 +93,18 @@ export const ticketOf = (scan) => ({...scan.before, ...scan.ruling?.ticket, ...s
  * @param {string | undefined} other
  */
 export const isSameTime = (one, other) => Date.parse(one ?? '') === Date.parse(other ?? '');
+
+/**
+ * isOvertaken reports whether the server knows of something that happened after scan, and has therefore left the guest
+ * where they were: outside after a check-in, or inside after a check-out.
+ * @param {Scan} scan
+ */
+export function isOvertaken({kind, request, result}) {
+  if (kind === 'in') {
+    return isEffect(result) && Boolean(result?.ticket?.outside);
+  }
+  return result?.outcome === 'other_check_in' && isSameTime(request.checkedIn, result.ticket?.checkedIn);
+}
 
 /**
  * needsCode reports whether a scan may still be sent. Only then does the device store its code.

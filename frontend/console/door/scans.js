@@ -5,9 +5,10 @@ import {changed} from '../common/markup.js';
 import {pause} from '../common/time.js';
 import {hashOf} from './codes.js';
 import {
-  canUndo, decide, historyOf, laterThan, lookUp, nameOf, overrule, strayCheckIn, toContinue, withOthers,
+  canUndo, decide, historyOf, laterThan, lookUp, nameOf, overrule, strayCheckIn, toContinue, unrecordedPassage,
+  withOthers,
 } from './rules.js';
-import {eventAsked, hasPassed, isEffect, isTurnedAway, ticketOf} from './scan.js';
+import {eventAsked, hasPassed, isEffect, isOvertaken, isTurnedAway, ticketOf} from './scan.js';
 import {Uploads} from './uploads.js';
 
 // All times are in milliseconds.
@@ -63,11 +64,13 @@ export class Scans {
    * @param {import('./journal.js').Journal} journal
    * @param {import('./network.js').Network} network
    * @param {() => import('./rules.js').Knowledge['lists']} lists
+   * @param {() => boolean} takesPassedAt reports whether the cluster's feature level has that parameter
    */
-  constructor(journal, network, lists) {
+  constructor(journal, network, lists, takesPassedAt) {
     this.journal = journal;
     this.network = network;
     this.lists = lists;
+    this.takesPassedAt = takesPassedAt;
     this.uploads = new Uploads(journal, network, (scan) => this.#settled(scan));
   }
 
@@ -134,6 +137,7 @@ export class Scans {
       progress.times = progress.isAsking ? progress.times + 1 : 1;
       earlier.request = {...proof, ...earlier.request}; // the device drops the code of a guest who was turned away
       earlier.number = fresh.number;
+      earlier.rescannedAt = fresh.time;
       earlier.state = 'open';
       earlier.ruling = undefined;
     }
@@ -187,8 +191,10 @@ export class Scans {
    * @param {Scan} scan
    */
   async uploadAgain(scan) {
+    // A cluster that was restored from an older backup can have a lower feature level than the door knew.
+    const request = scan.result?.outcome === 'upgrade_required' ? {...scan.request, passedAt: undefined} : scan.request;
     await Promise.all([
-      this.journal.save({...scan, id: newID(), state: 'due', result: undefined}),
+      this.journal.save({...scan, id: newID(), request, state: 'due', result: undefined}),
       this.journal.remove([scan]),
     ]);
     await this.uploads.resume();
@@ -276,12 +282,12 @@ export class Scans {
   tidy() {
     const {journal, network} = this;
     const oldest = network.canSend && !network.isDown ? network.clock.now() - rememberedFor : -Infinity;
-    const isOvertaken = (/** @type {Scan} */ scan) => {
+    const isSuperseded = (/** @type {Scan} */ scan) => {
       return !this.progressOf(scan).isAsking && laterThan(journal.all, scan).some(hasPassed);
     };
     return journal.remove([
       ...journal.inState('closed').filter((scan) => (scan.result?.time ?? scan.time) < oldest),
-      ...journal.inState('open').filter(isOvertaken),
+      ...journal.inState('open').filter(isSuperseded),
     ]);
   }
 
@@ -298,7 +304,8 @@ export class Scans {
     const {user, nextNumber: number} = this.journal;
     const time = this.network.clock.now();
     const times = kind === 'in' ? {scannedAt: new Date(time).toISOString()} : {checkedIn: before?.checkedIn};
-    const request = {...proof, ...times};
+    const hasPassedAt = kind === 'out' && !proof.all && this.takesPassedAt();
+    const request = {...proof, ...times, ...(hasPassedAt && {passedAt: new Date(time).toISOString()})};
     return {id: newID(), number, user, kind, state: 'open', time, events, asked: 0, request, hash, before};
   }
 
@@ -423,6 +430,7 @@ export class Scans {
     }
 
     this.correct();
+    this.#reportPassage(scan);
 
     // Staff can still stop a guest who has only just passed. Older conflicts appear under "Needs attention" alone.
     const isRecent = scan === this.newest || Date.now() < this.progressOf(scan).until;
@@ -431,6 +439,25 @@ export class Scans {
     }
     changed();
     this.#findRightEvent(scan);
+  }
+
+  /**
+   * reportPassage tells the server when the guest of scan has passed, if the scan itself has failed to.
+   * @param {Scan} scan
+   */
+  #reportPassage(scan) {
+    const time = unrecordedPassage(this.journal.all, scan);
+
+    // The page may have been opened before the raise, but only a cluster that takes passedAt overtakes a scan.
+    if (time === undefined || !(this.takesPassedAt() || isOvertaken(scan))) {
+      return;
+    }
+
+    const {code, ticket, checkedIn} = scan.request;
+    const request = {code, ticket, checkedIn, passedAt: new Date(time).toISOString()};
+    const ruling = {outcome: scan.kind === 'in' ? 'returned' : 'checkedOut'};
+    const report = this.#create(scan.kind, [eventAsked(scan)], {}, scan.hash, ticketOf(scan));
+    this.journal.save({...report, time, request, state: 'due', ruling, isCorrection: true});
   }
 
   /** @param {Scan} scan */

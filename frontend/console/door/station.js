@@ -1,6 +1,7 @@
 // Everything that one user's door needs apart from its view: its clock, scans, lists and files.
 
 import {overAt} from '../common/dates.js';
+import {hasFeature} from '../common/features.js';
 import {categoryWords} from '../common/hall.js';
 import {changed} from '../common/markup.js';
 import {poll} from '../common/polling.js';
@@ -68,9 +69,8 @@ export class Station {
     this.clock = new DoorClock(this.#profile?.clockOffset ?? session.api.clock.now() - Date.now(), signal);
     this.network = new Network(session, user, this.clock, signal);
     this.journal = new Journal(store, user, signal);
-    this.scans = new Scans(this.journal, this.network, () => {
-      return new Map([...this.lists].map(([key, {list}]) => [key, list]));
-    });
+    const lists = () => new Map([...this.lists].map(([key, {list}]) => [key, list]));
+    this.scans = new Scans(this.journal, this.network, lists, () => hasFeature(this.setup, 'orderedScans'));
     this.loaded = this.journal.load();
 
     // Uploads continue while the page is hidden, as far as the browser lets them.
