@@ -40,7 +40,7 @@ type ResultBody struct {
 	Order  *OrderBody  `json:"order,omitzero"`  // putOrder, getOrder, cancelOrder
 	Ticket *TicketBody `json:"ticket,omitzero"` // operations on a ticket; for replaceTicket, the new ticket
 
-	Again bool    `json:"again,omitzero"` // checkIn: the ticket had been checked out
+	Again bool    `json:"again,omitzero"` // checkIn: the ticket was already used
 	Count *uint32 `json:"count,omitzero"` // checkOut with all: the number of guests
 	Plan  *Plan   `json:"plan,omitzero"`  // putPlan, removePlan: without its rows
 

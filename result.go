@@ -189,7 +189,7 @@ type Result struct {
 	// exchange of seats, it contains the requested ticket, followed by the other one.
 	Tickets []Ticket `json:"tickets,omitzero"`
 
-	Again bool      `json:"again,omitzero"` // checkIn: the ticket had been checked out
+	Again bool      `json:"again,omitzero"` // checkIn: the ticket was already used
 	Count uint32    `json:"count,omitzero"` // checkOut with all: the guests who were inside; addEvent: ResultBody.SeatsOffSale
 	Plans []Plan    `json:"plans,omitzero"` // the browsed plans, or the plan of putPlan or removePlan without its rows
 	Map   *PlaceMap `json:"map,omitzero"`   // BrowsePlaces

@@ -114,7 +114,10 @@ func (e *event) isOvertaken(scan checkIn, command *dems.Command) bool {
 
 // notePassage records in scan when its guest has left or returned by command.
 func (m *Machine) notePassage(scan *checkIn, command *dems.Command) {
-	if feature.Has(m.Level(), feature.OrderedScans) {
+	// A scanner that names the check-in but no time may be sending a check-out of any age. The time of its arrival would
+	// overtake the return that the same scanner sends next.
+	isUndated := command.Op == dems.CheckOut && !command.ScannedAt.IsZero() && command.PassedAt.IsZero()
+	if !isUndated && feature.Has(m.Level(), feature.OrderedScans) {
 		scan.passed = packed.NewUint48(timeOfPassage(command))
 	}
 }

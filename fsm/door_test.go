@@ -58,6 +58,14 @@ func TestLateScansKeepTheirOrder(t *testing.T) {
 			},
 			wantInsideAtLevel10: true,
 		},
+		"a late check-out without its time, and the return": {
+			steps: []step{
+				{op: dems.CheckIn, scanned: minute, arrives: minute},
+				{op: dems.CheckOut, scanned: minute, arrives: 90 * minute}, // for a check-out, scanned is checkedIn
+				{op: dems.CheckIn, scanned: 30 * minute, arrives: 90 * minute},
+			},
+			wantInside: true, wantInsideAtLevel10: true,
+		},
 		"a check-in from after the end of the day": {
 			steps:      []step{endDay, {op: dems.CheckIn, scanned: 70 * minute, arrives: 90 * minute}},
 			wantInside: true, wantInsideAtLevel10: true,

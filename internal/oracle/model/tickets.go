@@ -317,7 +317,9 @@ func (s State) checkOut(c *dems.Command) (State, dems.Result) {
 	}
 
 	t.isOutside = true
-	t.passed = s.orderingTime(c)
+	if c.ScannedAt.IsZero() || !c.PassedAt.IsZero() { // otherwise it may be late, by an unknown time
+		t.passed = s.orderingTime(c)
+	}
 	return s.withTicket(e, t), t.answer(e.key, dems.CheckedOut)
 }
 
