@@ -37,10 +37,11 @@ func (s *state) moveCloses(command *dems.Command, former *event, next *attribute
 }
 
 // onClocks returns what the clocks of a time zone show at moment, as a time in UTC. Sales move on those clocks, so that
-// sales that close at the start still do after a move from winter to summer. A zone without offsets counts as UTC.
+// sales that close at the start still do after a move from winter to summer. Without offsets, it returns the
+// earliest time that any clock shows, so that an end of sales before the start is never taken for one near the end.
 func onClocks(moment time.Time, offsets cluster.ZoneOffsets) time.Time {
 	if len(offsets.Periods) == 0 {
-		return moment
+		return moment.Add(cluster.MinOffset * time.Minute)
 	}
 	return moment.Add(time.Duration(offsets.OffsetAt(moment.Unix()/60)) * time.Minute)
 }
@@ -48,7 +49,7 @@ func onClocks(moment time.Time, offsets cluster.ZoneOffsets) time.Time {
 // whenClocksShow is the reverse of onClocks.
 func whenClocksShow(local time.Time, offsets cluster.ZoneOffsets) time.Time {
 	if len(offsets.Periods) == 0 {
-		return local
+		return local.Add(-cluster.MinOffset * time.Minute)
 	}
 	minute := local.Unix() / 60
 	return local.Add(time.Duration(offsets.MomentOf(minute)-minute) * time.Minute)

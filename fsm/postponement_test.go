@@ -24,6 +24,7 @@ func TestClosesMovesWithTheStart(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		level    cluster.Level
+		noZone   bool
 		before   dems.Details // changes to show
 		change   dems.Details
 		cleared  []dems.Parameter
@@ -52,6 +53,14 @@ func TestClosesMovesWithTheStart(t *testing.T) {
 		"a run opens earlier":  {before: run, change: dems.Details{Date: day(31, 1, 3)}, want: run.Closes},
 		"a run opens later":    {before: run, change: dems.Details{Date: day(31, 1, 20)}, want: run.Closes},
 		"a run moves and ends": {before: run, change: dems.Details{Date: day(31, 6, 1), EndDate: day(31, 6, 5)}, want: at("2031-06-05T16:00:00-04:00")},
+		"without a time zone": {
+			noZone: true, before: dems.Details{EndTime: dems.NewTimeOfDay(22, 0)},
+			change: dems.Details{StartTime: dems.NewTimeOfDay(17, 0)}, want: at("2031-01-10T16:00:00-05:00"),
+		},
+		"a start after the end": {
+			before: dems.Details{EndDate: day(31, 1, 31), Closes: at("2031-01-15T16:00:00-05:00")},
+			change: dems.Details{Date: day(31, 6, 1)}, wantCode: dems.MalformedRequest,
+		},
 		"past the end": {
 			before: dems.Details{EndDate: day(31, 1, 31), Closes: at("2031-01-15T16:00:00-05:00")},
 			change: dems.Details{Date: day(31, 1, 30)}, wantCode: dems.ClosesCannotMove,
@@ -69,7 +78,9 @@ func TestClosesMovesWithTheStart(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := level3Scenario(t)
 			s.mustChange(raiseToLevel(cmp.Or(test.level, cluster.Level11)))
-			s.mustChange(cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(t, dems.DefaultZone)})
+			if !test.noZone {
+				s.mustChange(cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(t, dems.DefaultZone)})
+			}
 			s.ok(s.event("lear", 5, dems.NewPatch(test.before).Apply(show)))
 
 			result := s.wantCode(test.wantCode, s.event("lear", omitCapacity, test.change, test.cleared...))

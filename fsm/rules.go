@@ -118,7 +118,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 
 	offSale := m.resolveCapacity(command, former, plan, &next)
 	patch, code := m.moveCloses(command, former, &next)
-	if code = cmp.Or(code, next.check(command.Event.ID)); code != dems.OK {
+	if code = cmp.Or(next.check(command.Event.ID), code); code != dems.OK {
 		return code
 	}
 

@@ -104,7 +104,7 @@ const (
 	GuardedRemovals
 	// KeptCapacity means that a fixed capacity stays when an event gets a seating plan with more seats.
 	KeptCapacity
-	// MovingCloses means that the end of sales moves with the start of its event.
+	// MovingCloses means that the end of sales moves along when the start of its event does.
 	MovingCloses
 	// KeptTypes means that a ticket keeps its type when its item shrinks.
 	KeptTypes

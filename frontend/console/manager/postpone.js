@@ -105,7 +105,8 @@ export function closingNote(session, {closes}, edits) {
   if (!closes || !changesTime(edits) || 'closes' in edits) {
     return false;
   }
-  if (hasFeature(session, 'movingCloses') && Date.parse(closes) > session.api.clock.now()) {
+  const movesStart = 'date' in edits || 'startTime' in edits;
+  if (movesStart && hasFeature(session, 'movingCloses') && Date.parse(closes) > session.api.clock.now()) {
     return html`
       <p class="small soft" data-key="closes moves">“Sales close” moves with the event, unless you change it.</p>`;
   }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/cluster"
 	"dems/internal/feature"
 	"dems/internal/program/zone"
 	"dems/internal/seating"
@@ -94,11 +95,13 @@ func (p *Plan) isClosedAtEnd(id dems.EventID, r rules) bool {
 	return localEnd.Sub(now) <= time.Duration(offset)*time.Second
 }
 
-// onClocks returns what the clocks of city show at moment, as a time in UTC. A city without a known zone counts as UTC.
+// onClocks returns what the clocks of city show at moment, as a time in UTC. Without a known zone, it assumes the earliest
+// time, as the state machine does.
 func (p *Plan) onClocks(city dems.City, moment time.Time) time.Time {
-	location, err := zone.Load(p.options.Catalogue.Zone(city))
-	if err != nil {
-		return moment
+	name := p.options.Catalogue.Zone(city)
+	location, err := zone.Load(name)
+	if name == "" || err != nil {
+		return moment.Add(cluster.MinOffset * time.Minute)
 	}
 	_, offset := moment.In(location).Zone()
 	return moment.Add(time.Duration(offset) * time.Second)

@@ -19,8 +19,10 @@ func (s State) add(c *dems.Command) (State, dems.Result) {
 		return s, refused(dems.UnknownPlan)
 	}
 
-	if !s.postpone(&e, &former, c) {
-		return s, refused(dems.ClosesCannotMove)
+	moved := e
+	canMove := s.postpone(&moved, &former, c)
+	if canMove {
+		e = moved
 	}
 
 	switch misfit, atFault := e.plan.Admits(former.plan, e.takenSeats(), valueOf(e.details).Blocked); {
@@ -28,6 +30,8 @@ func (s State) add(c *dems.Command) (State, dems.Result) {
 		return s, refused(dems.InvalidCapacity)
 	case e.hasEmptyWindow(), e.isMisdated():
 		return s, refused(dems.MalformedRequest)
+	case !canMove:
+		return s, refused(dems.ClosesCannotMove)
 	case misfit != dems.OK:
 		return s, dems.Result{Code: misfit, Party: dems.Party{Places: atFault}}
 	case e.isOverfull():
@@ -70,7 +74,7 @@ func (s State) postpone(e, former *event, c *dems.Command) bool {
 		return true
 	}
 
-	zone := cmp.Or(s.zones[e.key.ID.City], time.UTC)
+	zone := cmp.Or(s.zones[e.key.ID.City], time.FixedZone("the westernmost", -12*60*60))
 	wall := was.Closes.Add(offsetAt(was.Closes, zone))
 	start, _ := time.Parse("2006-01-02 15:04", former.date().String()+" "+cmp.Or(was.StartTime, dems.NewTimeOfDay(0, 0)).String())
 	middle := start.Add(s.wallEnd(former).Sub(start) / 2)
