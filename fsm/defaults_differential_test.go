@@ -25,6 +25,7 @@ func TestSalesDefaultsAgainstModel(t *testing.T) {
 		c.drawsOwn = true
 		c.drawsOrders = true
 		c.drawsPlaces = true
+		c.drawsLevel8 = true // so that the model learns of every change of a zone
 		c.script = c.allPlans()
 		c.applyChange(cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(t, testZones...)})
 		for _, city := range c.first.Cities() {

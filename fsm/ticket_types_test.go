@@ -190,7 +190,7 @@ func (c *comparison) auditTypes(command dems.Command) (changes []dems.Change) {
 		isTransfer := change.Replaced != nil && change.Replaced.Customer != change.Customer
 		note("a type stays through "+change.Name(), change.TicketType != "")
 		note("a type stays through a transfer", change.TicketType != "" && isTransfer)
-		note("a put drops a drawing", command.Plan != nil && command.Plan.Drawing == nil && change.Plan.Drawing != nil)
+		note("a put drops a drawing", change.Plan != nil && command.Plan.Drawing == nil && change.Plan.Drawing != nil)
 		for _, a := range change.Affected {
 			note("a type stays through removeEvent", a.Outcome == dems.Rebooked && a.TicketTypes != "")
 		}
