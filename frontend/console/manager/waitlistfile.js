@@ -61,7 +61,8 @@ export class WaitlistFile {
    */
   async #readOffers({eventType, eventID}) {
     const {lines} = await this.#readAll('bookings', {state: 'held'});
-    const holders = new Set(lines.filter(({orderID}) => !orderID).map(({customerID}) => customerID)); // no offer is in an order
+    const outsideOrders = lines.filter(({orderID}) => !orderID); // no offer is part of an order
+    const holders = new Set(outsideOrders.map(({customerID}) => customerID));
 
     const offers = [];
     for (const customerID of holders) {
