@@ -97,7 +97,7 @@ func timeOfPassage(command *dems.Command) uint64 {
 	if passed.IsZero() && command.Op == dems.CheckIn {
 		passed = command.ScannedAt
 	}
-	if passed.After(command.Time) || passed.Before(command.Time.Add(-dems.MaxScanAge)) {
+	if command.Time.Before(passed) || passed.Before(command.Time.Add(-dems.MaxScanAge)) {
 		passed = command.Time
 	}
 	return milliseconds(passed)
