@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/cluster"
 	"dems/internal/feature"
 	"dems/internal/program/zone"
 	"dems/internal/seating"
@@ -101,7 +100,7 @@ func (p *Plan) onClocks(city dems.City, moment time.Time) time.Time {
 	name := p.options.Catalogue.Zone(city)
 	location, err := zone.Load(name)
 	if name == "" || err != nil {
-		return moment.Add(cluster.MinOffset * time.Minute)
+		return moment.Add(-12 * time.Hour) // no zone is further behind UTC
 	}
 	_, offset := moment.In(location).Zone()
 	return moment.Add(time.Duration(offset) * time.Second)
