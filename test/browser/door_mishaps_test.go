@@ -157,6 +157,34 @@ func testDoorOnSecondDay(t *testing.T, v *venue) {
 	w.auditDoor("second-day")
 }
 
+// testDoorKeepsOrderAcrossRestart reloads an offline door, which sets its clock back (see pageClock). The guest's last scan
+// must still decide where they are.
+func testDoorKeepsOrderAcrossRestart(t *testing.T, v *venue) {
+	v.raiseLevel()
+	code := v.stageDoorTickets(1)[0]
+	v.checkInAtGate2(code, time.Now().Add(-time.Hour))
+	w := v.openReadyDoor()
+	v.goOffline(w)
+	pass := func(direction, waiting string) {
+		w.click(direction)
+		w.scan(code)
+		w.showsIn(".status", waiting)
+	}
+
+	pass("Leaving", "1 scan waiting")
+	time.Sleep(2 * dems.ScanTolerance) // the cluster has the real clock
+	pass("Entering", "2 scans waiting")
+	w.reloadDoor()
+	w.awaitList()
+	pass("Leaving", "3 scans waiting")
+
+	v.setNetwork(passOn)
+	w.awaitUploads()
+	if ticket := v.tickets(doorTonight)[0]; !ticket.Outside {
+		t.Errorf("the ticket is %+v, want it outside", ticket)
+	}
+}
+
 // testDoorOrdersLateScans uploads scans after other doors have scanned the same tickets, or the day has ended. Each guest
 // must end up where their latest scan says.
 func testDoorOrdersLateScans(t *testing.T, v *venue) {

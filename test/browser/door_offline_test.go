@@ -39,6 +39,7 @@ func TestOfflineDoor(t *testing.T) {
 		"late rejection":          testDoorWarnsOfLateRejection,
 		"second day":              testDoorOnSecondDay,
 		"scans out of order":      testDoorOrdersLateScans,
+		"restart with old clock":  testDoorKeepsOrderAcrossRestart,
 		"keyboard layouts":        testDoorWithOtherLayouts,
 		"two tabs":                testDoorInTwoTabs,
 		"forbidden storage":       testDoorWithoutStorage,

@@ -302,7 +302,11 @@ export class Scans {
    */
   #create(kind, events, proof, hash, before) {
     const {user, nextNumber: number} = this.journal;
-    const time = this.network.clock.now();
+
+    // The server orders a ticket's scans by their times, so those must not go back when the device's clock does.
+    const name = {hash, ticket: proof.ticket ?? before?.ticket};
+    const previous = historyOf(this.journal.all, name).filter(hasPassed).at(-1);
+    const time = Math.max(this.network.clock.now(), (previous?.rescannedAt ?? previous?.time ?? 0) + 1);
     const times = kind === 'in' ? {scannedAt: new Date(time).toISOString()} : {checkedIn: before?.checkedIn};
     const hasPassedAt = kind === 'out' && !proof.all && this.takesPassedAt();
     const request = {...proof, ...times, ...(hasPassedAt && {passedAt: new Date(time).toISOString()})};
