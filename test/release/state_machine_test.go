@@ -84,8 +84,9 @@ func recordLogs(t *testing.T, r release.Release, dir string) {
 		"func (m *Machine) ApplyConfiguration(index uint64, appended time.Time, members []cluster.Member) (Applied, error) {",
 		"m.record(recordedEntry{Index: index, Appended: appended, Members: members})")
 
+	// RunTool has a deadline. That of go test, ten minutes, is too short while other stages use the processors.
 	harness.RunTool(t, fsm, "env", r.Toolchain(), "RECORDED_LOGS="+recorded, "DEMS_RELIABILITY=", "GOGC=400",
-		"go", "test", "-vet=off", "-count=1", "-run", recordedTests, "-skip", "InBulk")
+		"go", "test", "-vet=off", "-count=1", "-timeout=0", "-run", recordedTests, "-skip", "InBulk")
 	copyDistinctLogs(t, recorded, dir)
 }
 

@@ -199,7 +199,7 @@ func RunTool(t *testing.T, folder, name string, arguments ...string) string {
 	timer := time.AfterFunc(BuildDeadline, func() { _ = command.Process.Kill() })
 	defer timer.Stop()
 	if err := command.Run(); err != nil {
-		t.Fatalf("%s: %v\n%s", strings.Join(command.Args, " "), err, stderr.String())
+		t.Fatalf("%s: %v\n%s%s", strings.Join(command.Args, " "), err, stdout.String(), stderr.String())
 	}
 	return strings.TrimSpace(stdout.String())
 }

@@ -128,5 +128,5 @@ const (
 	// ReleasedSuffix ends the version of a release's binaries. It tells them from this source, even if that has the same number.
 	ReleasedSuffix = "+released"
 	// BuildDeadline bounds compiling one program with empty caches, while other tests compile, too.
-	BuildDeadline = 15 * time.Minute
+	BuildDeadline = 30 * time.Minute
 )
