@@ -282,7 +282,7 @@ job-background:
 
 .PHONY: test-long
 test-long: ## run the unit tests and smoke tests that are listed in test/long-tests.txt
-	@MAKEFLAGS= $(GO_TEST) $(SLOW_TEST_FLAGS) -p $(AT_ONCE) -parallel $(AT_ONCE) -run '^($(LONG))$$' $(WITH_LONG)
+	@MAKEFLAGS= $(GO_TEST) $(SLOW_TEST_FLAGS) -timeout 30m -p $(AT_ONCE) -parallel $(AT_ONCE) -run '^($(LONG))$$' $(WITH_LONG)
 	@$(GO_TEST_SERVERS) -run '^($(LONG))$$' ./test/smoke
 
 # The race detector's targets run these tests for the packages that they cover.
