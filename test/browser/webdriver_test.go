@@ -15,12 +15,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"dems/test/internal/harness"
+	"dems/test/internal/launch"
 )
 
 // engineDeadline bounds the start of Firefox or WebKit, and each step in them.
@@ -38,9 +40,16 @@ func startProgram(t *testing.T, home string, environment []string, arguments ...
 		t.Skipf("%s is missing; make tools names its package", arguments[0])
 	}
 
-	child := harness.StartChild(t, home, append(environment, "HOME="+home), append([]string{"setsid"}, arguments...)...)
+	command := exec.Command(arguments[0], arguments[1:]...)
+	command.Env = slices.Concat(os.Environ(), environment, []string{"HOME=" + home})
+	// The program gets a process group, but no session of its own. Linux may give all processes of a session together
+	// no more processor time than one thread outside it, and a browser can't start on that while other tests run.
+	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	child, err := launch.Logged(command, filepath.Join(home, "log"))
+	harness.MustSucceed(t, err)
+
 	t.Cleanup(func() {
-		group := -child.Command.Process.Pid      // setsid has made it a process group, which a negative ID addresses
+		group := -command.Process.Pid            // a negative ID addresses the process group
 		_ = syscall.Kill(group, syscall.SIGTERM) // it may have ended
 		<-child.Ended
 		_ = syscall.Kill(group, syscall.SIGKILL)
