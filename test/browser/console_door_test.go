@@ -249,12 +249,11 @@ func testPageDoorWithCamera(t *testing.T, p *consoleProxy) {
 
 	// A code counts once, however long it stays, and although it is lost for a moment.
 	w.advanceClock(time.Minute)
-	// Stop the clock, so that the moment is short even on a busy machine.
-	w.runScript(`window.running = Date.now, Date.now = ((now) => () => now)(Date.now())`)
+	resumeClock := w.stopClock() // so that the moment is short even on a busy machine
 	w.showCamera(codes[0])
 	w.showCamera()
 	w.showCamera(codes[0])
-	w.runScript(`Date.now = running`)
+	resumeClock()
 	p.expectWrites(1)
 
 	// Of two codes, only the central one is scanned, even if the other is nearer now and then.

@@ -262,6 +262,13 @@ func (w *window) advanceClock(d time.Duration) {
 	w.runScript(fmt.Sprintf(`ahead += %d`, d.Milliseconds()))
 }
 
+// stopClock stops the page's clock. Once it resumes, it shows the time that it would have reached.
+func (w *window) stopClock() (resume func()) {
+	w.t.Helper()
+	w.runScript(`window.runningClock = Date.now, Date.now = ((now) => () => now)(Date.now())`)
+	return func() { w.runScript(`Date.now = runningClock`) }
+}
+
 // TestConsoleBehindProxy runs the tests of the console that need no real cluster. Each gets a fake one, behind a proxy
 // that can delay, lose or replace responses. In their names, "doubt" means that the outcome of a request is unknown.
 func TestConsoleBehindProxy(t *testing.T) {

@@ -122,8 +122,8 @@ func testDoorWarnsOfLateRejection(_ *testing.T, v *venue) {
 		case <-v.t.Context().Done():
 		}
 	})
-	w.runScript(`dispatchEvent(new Event('online'))`)          // so the door tries the server again
-	w.runScript(`Date.now = ((now) => () => now)(Date.now())`) // stops the clock, so the result stays on the screen
+	w.runScript(`dispatchEvent(new Event('online'))`) // so the door tries the server again
+	w.stopClock()                                     // so that the result stays on the screen
 	w.scan(codes[0])
 	w.has(1, admittedResult)
 	close(slow)

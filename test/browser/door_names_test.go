@@ -50,7 +50,7 @@ func testDoorNamesOnlyKnownGuests(_ *testing.T, v *venue) {
 	manager.click("Door")
 	manager.clickOn("[data-do=choose]")
 	manager.click("Leaving")
-	manager.runScript(`Date.now = ((now) => () => now)(Date.now())`) // stops the clock, so a result stays until its name arrives
+	manager.stopClock() // so that a result stays until its name arrives
 	for i, want := range []string{"ticket 6 · Zoë Roy", "ticket 7 · Bob Day", "ticket 8 · Ann Moss", "ticket 9"} {
 		manager.scan(codes[i])
 		manager.showsScanResult(want)

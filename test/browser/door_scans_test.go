@@ -151,7 +151,7 @@ func testPageDoorLateResults(t *testing.T, p *consoleProxy) {
 	codes := p.stageDoorTickets(3)
 	w := p.openDoor(phoneWidth)
 
-	w.runScript(`Date.now = ((now) => () => now)(Date.now())`) // stops the clock, so no result leaves the screen
+	w.stopClock() // so that no result leaves the screen
 	release := p.delay(doorCheckIns)
 	for _, code := range []string{codes[0], codes[1], codes[0], "forged"} {
 		w.scan(code)
