@@ -29,6 +29,9 @@ func (s *state) moveCloses(command *dems.Command, former *event, next *attribute
 	values.Closes = whenClocksShow(local.Add(shift), offsets)
 	isPast := milliseconds(values.Closes) <= s.now.atLeast
 	if !fits || isPast || !values.Opens.Before(values.Closes) || values.Closes.Year() > 9999 {
+		// The former end of sales is not what the request means, so next must not count as invalid because of it.
+		values.Closes = time.Time{}
+		next.details = newDetails(values)
 		return nil, dems.ClosesCannotMove
 	}
 

@@ -74,6 +74,9 @@ func TestClosesMovesWithTheStart(t *testing.T) {
 			before: dems.Details{Opens: at("2031-01-05T00:00:00Z")}, change: dems.Details{Date: day(31, 1, 2)},
 			wantCode: dems.ClosesCannotMove,
 		},
+		"before a new opens": {
+			change: dems.Details{Date: day(31, 2, 1), Opens: at("2031-02-02T00:00:00Z")}, wantCode: dems.ClosesCannotMove,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := level3Scenario(t)

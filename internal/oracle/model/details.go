@@ -28,7 +28,7 @@ func (s State) add(c *dems.Command) (State, dems.Result) {
 	switch misfit, atFault := e.plan.Admits(former.plan, e.takenSeats(), valueOf(e.details).Blocked); {
 	case e.capacity == 0:
 		return s, refused(dems.InvalidCapacity)
-	case e.hasEmptyWindow(), e.isMisdated():
+	case canMove && e.hasEmptyWindow(), e.isMisdated():
 		return s, refused(dems.MalformedRequest)
 	case !canMove:
 		return s, refused(dems.ClosesCannotMove)
