@@ -3,6 +3,8 @@
 package browser
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -182,6 +185,46 @@ func testDoorKeepsOrderAcrossRestart(t *testing.T, v *venue) {
 	w.awaitUploads()
 	if ticket := v.tickets(doorTonight)[0]; !ticket.Outside {
 		t.Errorf("the ticket is %+v, want it outside", ticket)
+	}
+}
+
+// testDoorForgetsFutureTime admits a guest at an offline door whose clock is an hour ahead. After the server has corrected
+// the clock, the guest's check-out must have the true time, or it would override a return at another door.
+func testDoorForgetsFutureTime(t *testing.T, v *venue) {
+	v.raiseLevel()
+	code := v.stageDoorTickets(1)[0]
+	w := v.openReadyDoor()
+	v.goOffline(w)
+	w.addScript(fmt.Sprintf(`ahead += %d`, time.Hour.Milliseconds()))
+	w.reloadDoor()
+	w.awaitList()
+
+	// pass scans the ticket offline, and returns the request that the door uploads afterwards.
+	type times struct{ ScannedAt, PassedAt time.Time }
+	pass := func(direction string) times {
+		v.goOffline(w)
+		w.click(direction)
+		w.scan(code)
+		w.showsIn(".status", "1 scan waiting")
+
+		var uploaded atomic.Pointer[times]
+		v.setNetwork(onlyFor("/check-", func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+			body, _ := io.ReadAll(r.Body)
+			if sent := new(times); json.Unmarshal(body, sent) == nil {
+				uploaded.Store(sent)
+			}
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			frontEnd.ServeHTTP(rw, r)
+		}))
+		w.awaitUploads()
+		return *uploaded.Load()
+	}
+
+	if entered := pass("Entering").ScannedAt; time.Until(entered) < time.Hour/2 {
+		t.Fatalf("the guest entered at %s, want a time in the future", entered)
+	}
+	if left := pass("Leaving").PassedAt; left.IsZero() || time.Until(left) > dems.ScanTolerance {
+		t.Errorf("the guest left at %s, want the true time", left)
 	}
 }
 

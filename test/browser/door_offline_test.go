@@ -40,6 +40,7 @@ func TestOfflineDoor(t *testing.T) {
 		"second day":              testDoorOnSecondDay,
 		"scans out of order":      testDoorOrdersLateScans,
 		"restart with old clock":  testDoorKeepsOrderAcrossRestart,
+		"corrected clock":         testDoorForgetsFutureTime,
 		"keyboard layouts":        testDoorWithOtherLayouts,
 		"two tabs":                testDoorInTwoTabs,
 		"forbidden storage":       testDoorWithoutStorage,

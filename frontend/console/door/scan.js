@@ -88,6 +88,13 @@ export const eventAsked = (scan) => scan.events[scan.asked];
 export const ticketOf = (scan) => ({...scan.before, ...scan.ruling?.ticket, ...scan.result?.ticket});
 
 /**
+ * recordedTime returns the latest time that the server has, or will get, for scan. The server never records one in its
+ * future, so the time of the result is a limit even if the door's clock was ahead.
+ * @param {Scan} scan
+ */
+export const recordedTime = (scan) => Math.min(scan.rescannedAt ?? scan.time, scan.result?.time ?? Infinity);
+
+/**
  * isSameTime compares two times that may be written with different numbers of digits.
  * @param {string | undefined} one
  * @param {string | undefined} other

@@ -8,7 +8,7 @@ import {
   canUndo, decide, historyOf, laterThan, lookUp, nameOf, overrule, strayCheckIn, toContinue, unrecordedPassage,
   withOthers,
 } from './rules.js';
-import {eventAsked, hasPassed, isEffect, isOvertaken, isTurnedAway, ticketOf} from './scan.js';
+import {eventAsked, hasPassed, isEffect, isOvertaken, isTurnedAway, recordedTime, ticketOf} from './scan.js';
 import {Uploads} from './uploads.js';
 
 // All times are in milliseconds.
@@ -306,7 +306,7 @@ export class Scans {
     // The server orders a ticket's scans by their times, so those must not go back when the device's clock does.
     const name = {hash, ticket: proof.ticket ?? before?.ticket};
     const previous = historyOf(this.journal.all, name).filter(hasPassed).at(-1);
-    const time = Math.max(this.network.clock.now(), (previous?.rescannedAt ?? previous?.time ?? 0) + 1);
+    const time = Math.max(this.network.clock.now(), previous ? recordedTime(previous) + 1 : 0);
     const times = kind === 'in' ? {scannedAt: new Date(time).toISOString()} : {checkedIn: before?.checkedIn};
     const hasPassedAt = kind === 'out' && !proof.all && this.takesPassedAt();
     const request = {...proof, ...times, ...(hasPassedAt && {passedAt: new Date(time).toISOString()})};
