@@ -3,7 +3,6 @@
 package browser
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -12,7 +11,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -199,25 +197,22 @@ func testDoorForgetsFutureTime(t *testing.T, v *venue) {
 	w.reloadDoor()
 	w.awaitList()
 
-	// pass scans the ticket offline, and returns the request that the door uploads afterwards.
-	type times struct{ ScannedAt, PassedAt time.Time }
-	pass := func(direction string) times {
+	// pass scans the ticket offline, and returns the times in the request that the door uploads afterwards.
+	pass := func(direction string) (times struct{ ScannedAt, PassedAt time.Time }) {
 		v.goOffline(w)
 		w.click(direction)
 		w.scan(code)
 		w.showsIn(".status", "1 scan waiting")
 
-		var uploaded atomic.Pointer[times]
-		v.setNetwork(onlyFor("/check-", func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-			body, _ := io.ReadAll(r.Body)
-			if sent := new(times); json.Unmarshal(body, sent) == nil {
-				uploaded.Store(sent)
-			}
-			r.Body = io.NopCloser(bytes.NewReader(body))
-			frontEnd.ServeHTTP(rw, r)
-		}))
+		var log scanLog
+		v.setNetwork(log.recording(passOn))
 		w.awaitUploads()
-		return *uploaded.Load()
+		uploads := log.about(code)
+		if len(uploads) == 0 {
+			t.Fatalf("the door has not uploaded the scan for %q", direction)
+		}
+		harness.MustSucceed(t, json.Unmarshal([]byte(uploads[len(uploads)-1].body), &times))
+		return times
 	}
 
 	if entered := pass("Entering").ScannedAt; time.Until(entered) < time.Hour/2 {
