@@ -86,12 +86,11 @@ func (c *catalogue) offsetsOf(zone string) cluster.ZoneOffsets {
 	return cluster.ZoneOffsets{}
 }
 
-// Zones returns the time zones of the cities, the offsets that the state has, and whether a rule needs them: closeAtEnd,
-// moveCloses for an event with a sales window, or the extension of offers. The caller must not change them.
+// Zones returns the time zones of the cities, the offsets that the state has, and whether a rule needs them. The caller
+// must not change them. From level 11 on, they are always needed, because any request can be a postponement.
 func (m *Machine) Zones() (zones []dems.CityZone, offsets []cluster.ZoneOffsets, areNeeded bool) {
-	mayMoveCloses := m.timers.edges.Len() > 0 && feature.Has(m.Level(), feature.MovingCloses)
-	mayExtendOffers := m.outbox.head.Mode.Collects() && feature.Has(m.Level(), feature.ExtendedOffers)
-	return m.catalogue.zones, m.catalogue.offsets, m.catalogue.settings.ClosesAtEnd() || mayMoveCloses || mayExtendOffers
+	areNeeded = m.catalogue.settings.ClosesAtEnd() || feature.Has(m.Level(), feature.MovingCloses)
+	return m.catalogue.zones, m.catalogue.offsets, areNeeded
 }
 
 // showEnd is the local time at which an event ends. Only events without a closing time of their own have one. Being

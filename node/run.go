@@ -205,7 +205,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.split.Watch(n.phase.Work) })
 	// Finish sets the feature level of a new or restored cluster, and raises that of an older one. WatchPeers guards the
 	// raise to the floor.
-	background.Go(func() { n.failOn(n.founders.Finish(n.phase.Work, n.changer.Order)) })
+	background.Go(func() { n.failOn(n.founders.Finish(n.phase.Work, n.changer)) })
 	background.Go(func() { n.failOn(n.floor.WatchPeers(n.phase.Work)) })
 	// Relieve may transfer leadership if this node's disk is much slower than another voter's.
 	background.Go(func() { n.followers.Relieve(n.phase.Work, n.config.Logger) })

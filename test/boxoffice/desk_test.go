@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -49,7 +50,8 @@ func runMatinee(t *testing.T, zones zoneDatabases, test func(o *office, end time
 		o.Cluster = story.Start(t, 3, zones.configure, func(config *node.Config) {
 			if config.ID == "n3" { // count on one node only
 				config.Applied = func(applied node.AppliedEntry) {
-					if entry, _ := cluster.DecodeEntry(applied.Data); entry.Change.Kind == cluster.PutOffsets {
+					entry, _ := cluster.DecodeEntry(applied.Data)
+					if slices.ContainsFunc(entry.Change.Offsets, func(z cluster.ZoneOffsets) bool { return z.Zone == "Asia/Kolkata" }) {
 						offsetEntries.Add(1)
 					}
 				}

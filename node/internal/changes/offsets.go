@@ -7,6 +7,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 	"dems/internal/peer/ask"
 	"dems/internal/wait"
 	"dems/node/internal/directory"
@@ -38,12 +39,18 @@ type Zones struct {
 	Voters   func() quorum.Voters
 }
 
+// usesOffsets reports whether change turns on a rule that depends on the offsets.
+func usesOffsets(change *cluster.Change) bool {
+	return change.Settings.ClosesAtEnd() || change.Kind == cluster.Raise && feature.Has(change.Level, feature.MovingCloses)
+}
+
 // neededZones returns the sorted names of the zones whose offsets the state will need after change, and the offsets
-// that it has now. change may be the zero Change. No zones are needed while no rule uses them.
+// that it has now. change may be the zero Change. No zones are needed while no rule uses them, or while the cluster has
+// no ID, because it would reject the entry.
 func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []cluster.ZoneOffsets) {
 	c.State.View(func(machine *fsm.Machine) {
 		zones, offsets, areNeeded := machine.Zones()
-		if !areNeeded && !change.Settings.ClosesAtEnd() {
+		if !areNeeded && !usesOffsets(change) || !machine.Topology().HasID() {
 			return
 		}
 
@@ -63,12 +70,20 @@ func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []
 // prepareOffsets appends the offsets that change needs to the log. They precede change, so that it takes full effect
 // immediately.
 func (c *Changer) prepareOffsets(ctx context.Context, change *cluster.Change) error {
-	if change.Kind != cluster.PutZone && !change.Settings.ClosesAtEnd() {
+	if change.Kind != cluster.PutZone && !usesOffsets(change) {
 		return nil
 	}
 
 	_, err := c.orderOffsets(ctx, change)
 	return err
+}
+
+// SupplyOffsets appends the offsets that the level of raise needs, if the cluster can store them yet. The caller does not
+// hold the Turn. A failure is left to KeepOffsets, so that it never holds up a raise.
+func (c *Changer) SupplyOffsets(ctx context.Context, raise *cluster.Change) {
+	if names, _ := c.neededZones(raise); len(names) > 0 && usesOffsets(raise) {
+		c.renewOffsets(ctx, raise)
+	}
 }
 
 // KeepOffsets keeps the offsets up to date while this node leads, until ctx ends.
@@ -92,7 +107,7 @@ func (c *Changer) KeepOffsets(ctx context.Context) {
 		term = member.Term()
 		asked = names
 		due = time.Now().Add(offsetsRetry)
-		if c.renewOffsets(ctx) {
+		if c.renewOffsets(ctx, new(cluster.Change)) {
 			due = time.Now().Add(offsetsLifetime)
 		}
 	}
@@ -100,7 +115,7 @@ func (c *Changer) KeepOffsets(ctx context.Context) {
 
 // renewOffsets locks c.Turn, which excludes other changes of the cluster, and calls orderOffsets. isSettled is false if
 // the caller should try again soon.
-func (c *Changer) renewOffsets(ctx context.Context) (isSettled bool) {
+func (c *Changer) renewOffsets(ctx context.Context, change *cluster.Change) (isSettled bool) {
 	ctx, cancel := context.WithTimeout(ctx, directory.AskTimeout+directory.ContactTimeout)
 	defer cancel()
 
@@ -110,7 +125,7 @@ func (c *Changer) renewOffsets(ctx context.Context) (isSettled bool) {
 	}
 	defer endTurn()
 
-	isSettled, err = c.orderOffsets(ctx, new(cluster.Change))
+	isSettled, err = c.orderOffsets(ctx, change)
 	return isSettled && err == nil
 }
 

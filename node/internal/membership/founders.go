@@ -38,6 +38,12 @@ type Founders struct {
 	founded atomic.Bool // Await has seen that nothing is missing
 }
 
+// Changer is what Finish needs of a changes.Changer.
+type Changer interface {
+	Order(ctx context.Context, change cluster.Change) error
+	SupplyOffsets(ctx context.Context, raise *cluster.Change)
+}
+
 // Await returns nil once an entry of the given kind may be appended to the log. Entries from front ends and time
 // entries wait up to foundersTimeout for Finish, and all others pass immediately.
 //
@@ -89,7 +95,7 @@ func (f *Founders) missing() (index uint64, awaited []cluster.NodeID, level clus
 	return index, awaited, level
 }
 
-// Finish proposes the raises that need no operator: the node that is the leader calls order with each. Every node runs
+// Finish proposes the raises that need no operator: the node that is the leader passes each to changer. Every node runs
 // Finish, because any of them may become the leader. It returns nil when the cluster has cluster.MaxLevel, or when ctx
 // ends. Its only error is ErrOlderPeer.
 //
@@ -97,7 +103,7 @@ func (f *Founders) missing() (index uint64, awaited []cluster.NodeID, level clus
 // because every log starts at level 1. It gets the highest level that all initial nodes allow with --level. No cluster
 // gets less than cluster.Floor, and one that has an ID keeps it. A cluster that is then below cluster.MaxLevel serves
 // clients, and is raised again when the Countdown is over.
-func (f *Founders) Finish(ctx context.Context, order func(context.Context, cluster.Change) error) error {
+func (f *Founders) Finish(ctx context.Context, changer Changer) error {
 	var failure condition.Condition
 	var raise cluster.Change // the last one that was needed
 	for ctx.Err() == nil {
@@ -118,13 +124,16 @@ func (f *Founders) Finish(ctx context.Context, order func(context.Context, clust
 			if err := f.Floor.prepare(ctx, &raise); err != nil {
 				return err
 			}
+			changer.SupplyOffsets(ctx, &raise)
 		}
 
 		attempt, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(searchInterval))
 		if isDue {
-			if err := order(attempt, raise); err != nil {
+			if err := changer.Order(attempt, raise); err != nil {
 				failure.Report(f.Logger, severityOf(err), "the cluster's feature level could not be set yet", "error", err)
 				<-attempt.Done() // pause before the next attempt
+			} else {
+				changer.SupplyOffsets(ctx, &raise) // a new or restored cluster could not store them before
 			}
 		}
 		// Wait for the next entry. The timeout is needed because this node can become the leader without applying one.
