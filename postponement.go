@@ -6,9 +6,17 @@ import (
 )
 
 // ClosingShift returns how far the end of sales of the event id moves on the clocks of its city, if its details change from
-// before to after. closes is what those clocks show at that end of sales, as a time in UTC. fits is false if sales would
-// then close after the event has ended. The state machine's results depend on this, so another rule needs a new feature level.
-func ClosingShift(id EventID, before, after *Details, closes time.Time) (shift time.Duration, fits bool) {
+// before to after. earliest and latest bound what those clocks show at that end of sales, as times in UTC. They differ only
+// if the city's time zone is unknown. fits is false if sales could then close after the event has ended, or if the shift
+// depends on the zone. The state machine's results depend on this, so another rule needs a new feature level.
+func ClosingShift(id EventID, before, after *Details, earliest, latest time.Time) (shift time.Duration, fits bool) {
+	// A later time can only change from following the start to following the end, so the bounds decide for all times between.
+	shift, fits = closingShiftAt(id, before, after, earliest)
+	latestShift, latestFits := closingShiftAt(id, before, after, latest)
+	return shift, fits && latestFits && shift == latestShift
+}
+
+func closingShiftAt(id EventID, before, after *Details, closes time.Time) (shift time.Duration, fits bool) {
 	shift = startShift(id, before, after)
 	hour, minute := 0, 0
 	if before.StartTime != 0 {

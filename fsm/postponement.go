@@ -20,13 +20,13 @@ func (s *state) moveCloses(command *dems.Command, former *event, next *attribute
 
 	before, values := former.values(), next.values()
 	offsets, _ := s.catalogue.offsetsIn(command.Event.ID.City)
-	local := onClocks(values.Closes, offsets)
-	shift, fits := dems.ClosingShift(command.Event.ID, &before, &values, local)
+	earliest, latest := onClocks(values.Closes, offsets)
+	shift, fits := dems.ClosingShift(command.Event.ID, &before, &values, earliest, latest)
 	if shift == 0 {
 		return nil, dems.OK
 	}
 
-	values.Closes = whenClocksShow(local.Add(shift), offsets)
+	values.Closes = whenClocksShow(earliest.Add(shift), offsets)
 	isPast := milliseconds(values.Closes) <= s.now.atLeast
 	if !fits || isPast || !values.Opens.Before(values.Closes) || values.Closes.Year() > 9999 {
 		// The former end of sales is not what the request means, so next must not count as invalid because of it.
@@ -39,21 +39,19 @@ func (s *state) moveCloses(command *dems.Command, former *event, next *attribute
 	return command.Patch.WithCloses(values.Closes), dems.OK
 }
 
-// onClocks returns what the clocks of a time zone show at moment, as a time in UTC. Sales move on those clocks, so that
-// sales that close at the start still do after a move from winter to summer. Without offsets, it returns the
-// earliest time that any clock shows, so that an end of sales before the start is never taken for one near the end.
-func onClocks(moment time.Time, offsets cluster.ZoneOffsets) time.Time {
+// onClocks returns the earliest and the latest time that the clocks of a time zone can show at moment, as times in UTC. They
+// differ only without offsets. Sales move on those clocks, so that sales that close at the start still do after a move from
+// winter to summer.
+func onClocks(moment time.Time, offsets cluster.ZoneOffsets) (earliest, latest time.Time) {
 	if len(offsets.Periods) == 0 {
-		return moment.Add(cluster.MinOffset * time.Minute)
+		return moment.Add(cluster.MinOffset * time.Minute), moment.Add(cluster.MaxOffset * time.Minute)
 	}
-	return moment.Add(time.Duration(offsets.OffsetAt(moment.Unix()/60)) * time.Minute)
+	local := moment.Add(time.Duration(offsets.OffsetAt(moment.Unix()/60)) * time.Minute)
+	return local, local
 }
 
-// whenClocksShow is the reverse of onClocks.
+// whenClocksShow returns the moment for which onClocks returns local as the earliest time.
 func whenClocksShow(local time.Time, offsets cluster.ZoneOffsets) time.Time {
-	if len(offsets.Periods) == 0 {
-		return local.Add(-cluster.MinOffset * time.Minute)
-	}
 	minute := local.Unix() / 60
 	return local.Add(time.Duration(offsets.MomentOf(minute)-minute) * time.Minute)
 }

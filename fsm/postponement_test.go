@@ -21,6 +21,7 @@ func TestClosesMovesWithTheStart(t *testing.T) {
 	closes := at("2031-01-10T18:00:00-05:00") // an hour before the show
 	show := dems.Details{Date: day(31, 1, 10), StartTime: dems.NewTimeOfDay(19, 0), Closes: closes}
 	run := dems.Details{EndDate: day(31, 1, 31), Closes: at("2031-01-31T16:00:00-05:00")} // on sale until its last day
+	lastCall := dems.Details{EndTime: dems.NewTimeOfDay(22, 0), Closes: at("2031-01-10T21:45:00-05:00")}
 
 	for name, test := range map[string]struct {
 		level    cluster.Level
@@ -53,9 +54,19 @@ func TestClosesMovesWithTheStart(t *testing.T) {
 		"a run opens earlier":  {before: run, change: dems.Details{Date: day(31, 1, 3)}, want: run.Closes},
 		"a run opens later":    {before: run, change: dems.Details{Date: day(31, 1, 20)}, want: run.Closes},
 		"a run moves and ends": {before: run, change: dems.Details{Date: day(31, 6, 1), EndDate: day(31, 6, 5)}, want: at("2031-06-05T16:00:00-04:00")},
-		"without a time zone": {
-			noZone: true, before: dems.Details{EndTime: dems.NewTimeOfDay(22, 0)},
-			change: dems.Details{StartTime: dems.NewTimeOfDay(17, 0)}, want: at("2031-01-10T16:00:00-05:00"),
+		"no zone, and no end": {
+			noZone: true, change: dems.Details{StartTime: dems.NewTimeOfDay(17, 0)}, want: at("2031-01-10T16:00:00-05:00"),
+		},
+		"no zone, and the end moves too": {
+			noZone: true, before: lastCall, want: at("2031-01-10T22:45:00-05:00"),
+			change: dems.Details{StartTime: dems.NewTimeOfDay(20, 0), EndTime: dems.NewTimeOfDay(23, 0)},
+		},
+		"no zone, and a run opens later": {noZone: true, before: run, change: dems.Details{Date: day(31, 1, 20)}, want: run.Closes},
+		"no zone, and the end stays": {
+			noZone: true, before: lastCall, change: dems.Details{StartTime: dems.NewTimeOfDay(21, 0)}, wantCode: dems.ClosesCannotMove,
+		},
+		"a last call stays with the end": {
+			before: lastCall, change: dems.Details{StartTime: dems.NewTimeOfDay(21, 0)}, want: lastCall.Closes,
 		},
 		"a start after the end": {
 			before: dems.Details{EndDate: day(31, 1, 31), Closes: at("2031-01-15T16:00:00-05:00")},

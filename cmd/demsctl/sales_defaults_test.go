@@ -70,6 +70,19 @@ func TestClosingTimeMovesAfterTheRaise(t *testing.T) {
 	b.says(cli.ExitRefused, "event add seminar/TOR:fair --date 2098-03-19", "", "closes_cannot_move")
 }
 
+func TestClosingTimeThatDependsOnAMissingZoneIsNotGuessed(t *testing.T) {
+	t.Parallel()
+	b := newBoxOfficeAtTheFloor(t)
+	b.run(cli.ExitDone, "cluster upgrade --yes", "")
+	b.run(cli.ExitDone, "city add BRS Bristol", "")
+	const add = "event add seminar/BRS:talk --user BRSM0001 -o json "
+	b.run(cli.ExitDone, add+"--capacity 3 --date 2098-01-04 --start-time 19:00 --end-time 22:00 --closes 2098-01-04T21:45:00Z", "")
+
+	b.says(cli.ExitRefused, add+"--start-time 21:00", "", "closes_cannot_move")
+	b.says(cli.ExitRefused, "import - --user BRSM0001 --dry-run -o json", "event,startTime\nseminar/BRS:talk,21:00\n", "closes_cannot_move")
+	b.says(cli.ExitDone, add+"--date 2098-01-05", "", `"closes":"2098-01-05T21:45:00Z"`)
+}
+
 func TestListsShowTheTypeOfASingleSeat(t *testing.T) {
 	t.Parallel()
 	b := newRealBoxOffice(t)

@@ -94,16 +94,17 @@ func (p *Plan) isClosedAtEnd(id dems.EventID, r rules) bool {
 	return localEnd.Sub(now) <= time.Duration(offset)*time.Second
 }
 
-// onClocks returns what the clocks of city show at moment, as a time in UTC. Without a known zone, it assumes the earliest
-// time, as the state machine does.
-func (p *Plan) onClocks(city dems.City, moment time.Time) time.Time {
+// onClocks returns the earliest and the latest time that the clocks of city can show at moment, as times in UTC. They differ
+// only without a known zone.
+func (p *Plan) onClocks(city dems.City, moment time.Time) (earliest, latest time.Time) {
 	name := p.options.Catalogue.Zone(city)
 	location, err := zone.Load(name)
 	if name == "" || err != nil {
-		return moment.Add(-12 * time.Hour) // no zone is further behind UTC
+		return moment.Add(-12 * time.Hour), moment.Add(14 * time.Hour) // all zones lie between these
 	}
 	_, offset := moment.In(location).Zone()
-	return moment.Add(time.Duration(offset) * time.Second)
+	local := moment.Add(time.Duration(offset) * time.Second)
+	return local, local
 }
 
 // quota returns the seats of category, and whether the event sells it. The category "" is sold only by an event without
@@ -257,7 +258,8 @@ func (p *Plan) moveCloses(step *Step, after *dems.Details) bool {
 		return true
 	}
 
-	shift, fits := dems.ClosingShift(id, &before, after, p.onClocks(id.City, after.Closes))
+	earliest, latest := p.onClocks(id.City, after.Closes)
+	shift, fits := dems.ClosingShift(id, &before, after, earliest, latest)
 	after.Closes = after.Closes.Add(shift)
 	return shift == 0 || fits && after.Closes.After(p.options.Today) && after.Closes.After(after.Opens)
 }

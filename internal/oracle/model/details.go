@@ -74,24 +74,40 @@ func (s State) postpone(e, former *event, c *dems.Command) bool {
 		return true
 	}
 
-	zone := cmp.Or(s.zones[e.key.ID.City], time.FixedZone("the westernmost", -12*60*60))
-	wall := was.Closes.Add(offsetAt(was.Closes, zone))
 	start, _ := time.Parse("2006-01-02 15:04", former.date().String()+" "+cmp.Or(was.StartTime, dems.NewTimeOfDay(0, 0)).String())
 	middle := start.Add(s.wallEnd(former).Sub(start) / 2)
 	hasEnd := func(d dems.Details) bool { return dayNumber(d.EndDate) != 0 || d.StartTime != 0 && d.EndTime != 0 }
 
-	switch {
-	case hasEnd(was) && wall.After(middle):
-		if shift = s.wallEnd(e).Sub(s.wallEnd(former)); shift == 0 {
-			return true
+	results := map[int64]bool{} // the request is rejected unless all zones agree
+	for _, zone := range s.possibleZones(e.key.ID.City) {
+		wall, moved := was.Closes.Add(offsetAt(was.Closes, zone)), shift
+		switch {
+		case hasEnd(was) && wall.After(middle):
+			moved = s.wallEnd(e).Sub(s.wallEnd(former))
+		case hasEnd(d) && wall.After(start) && wall.Add(shift).After(s.wallEnd(e)):
+			return false
 		}
-	case hasEnd(d) && wall.After(start) && wall.Add(shift).After(s.wallEnd(e)):
-		return false
+
+		d.Closes = was.Closes
+		if moved != 0 {
+			d.Closes = momentOf(wall.Add(moved), zone)
+		}
+		results[d.Closes.UnixMilli()] = true
 	}
 
-	d.Closes = momentOf(wall.Add(shift), zone)
 	e.details = &d
-	return instantOf(d.Closes) > s.now && d.Closes.After(d.Opens)
+	return len(results) == 1 && (d.Closes.Equal(was.Closes) || instantOf(d.Closes) > s.now && d.Closes.After(d.Opens))
+}
+
+// possibleZones returns the time zone of city, or a zone for every hour that it can be ahead of UTC if it has none.
+func (s State) possibleZones(city dems.City) (zones []*time.Location) {
+	if zone := s.zones[city]; zone != nil {
+		return []*time.Location{zone}
+	}
+	for hours := -12; hours <= 14; hours++ {
+		zones = append(zones, time.FixedZone("", hours*60*60))
+	}
+	return zones
 }
 
 // patched returns the details of an event with the fields that a patch names. It returns nil if none is
