@@ -235,6 +235,28 @@ func TestSilentNodePostponesTheRaise(t *testing.T) {
 	})
 }
 
+func TestOlderServerThatArrivesAtTheLastMomentStopsTheRaise(t *testing.T) {
+	var isAboutToRaise atomic.Bool
+	slowOffsets := func(config *node.Config) {
+		config.Proposing = func(_ context.Context, data []byte) error {
+			if entry, _ := cluster.DecodeEntry(data); entry.Change.Kind == cluster.PutOffsets {
+				isAboutToRaise.Store(true)
+				time.Sleep(2 * time.Second)
+			}
+			return nil
+		}
+	}
+	runWaiting(t, 1, slowOffsets, func(w *waiting) {
+		for !isAboutToRaise.Load() {
+			if time.Sleep(100 * time.Millisecond); time.Since(w.began) > raiseDelay+raiseSlack {
+				w.t.Fatal("the leader has not proposed the offsets")
+			}
+		}
+		defer w.ConnectOlderFrontEnd("fe0", "n1")()
+		w.expectFloorUntil(time.Now().Add(raiseSlack))
+	})
+}
+
 func TestLevelFlagHoldsTheRaiseBack(t *testing.T) {
 	levelOnN2 := func(level cluster.Level) func(*node.Config) {
 		return func(config *node.Config) {

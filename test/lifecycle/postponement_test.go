@@ -48,6 +48,14 @@ func TestFirstPostponementUsesLocalClocks(t *testing.T) {
 			s.expectLocalClocks()
 		})
 	})
+	t.Run("in a default city that was just added", func(t *testing.T) {
+		story.Run(t, func(t *testing.T) {
+			s := &scenario{t: t, Cluster: story.Start(t, 3, func(config *node.Config) { config.Cities = dems.Cities{calgary} })}
+			s.core = s.Core("fe1")
+			s.change(cluster.Change{Kind: cluster.PutCity, City: dems.NamedCity{City: manager.City, Name: "Montreal"}})
+			s.expectLocalClocks()
+		})
+	})
 	t.Run("after the countdown", func(t *testing.T) {
 		runWaiting(t, 3, nil, func(w *waiting) {
 			time.Sleep(time.Until(w.began.Add(raiseDelay)))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"dems"
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/feature"
@@ -44,6 +45,14 @@ func usesOffsets(change *cluster.Change) bool {
 	return change.Settings.ClosesAtEnd() || change.Kind == cluster.Raise && feature.Has(change.Level, feature.MovingCloses)
 }
 
+// zoneOf returns the time zone that change may give to a city, or "".
+func zoneOf(change *cluster.Change) string {
+	if change.Kind == cluster.PutCity && dems.DefaultCities().Has(change.City.City) {
+		return dems.DefaultZone
+	}
+	return change.Zone
+}
+
 // neededZones returns the sorted names of the zones whose offsets the state will need after change, and the offsets
 // that it has now. change may be the zero Change. No zones are needed while no rule uses them, or while the cluster has
 // no ID, because it would reject the entry.
@@ -58,8 +67,8 @@ func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []
 		for _, zone := range zones {
 			names = append(names, zone.Zone)
 		}
-		if change.Kind == cluster.PutZone {
-			names = append(names, change.Zone)
+		if zone := zoneOf(change); zone != "" {
+			names = append(names, zone)
 		}
 	})
 
@@ -70,7 +79,7 @@ func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []
 // prepareOffsets appends the offsets that change needs to the log. They precede change, so that it takes full effect
 // immediately.
 func (c *Changer) prepareOffsets(ctx context.Context, change *cluster.Change) error {
-	if change.Kind != cluster.PutZone && !usesOffsets(change) {
+	if zoneOf(change) == "" && !usesOffsets(change) {
 		return nil
 	}
 
@@ -78,10 +87,10 @@ func (c *Changer) prepareOffsets(ctx context.Context, change *cluster.Change) er
 	return err
 }
 
-// SupplyOffsets appends the offsets that the level of raise needs, if the cluster can store them yet. The caller does not
-// hold the Turn. A failure is left to KeepOffsets, so that it never holds up a raise.
-func (c *Changer) SupplyOffsets(ctx context.Context, raise *cluster.Change) {
-	if names, _ := c.neededZones(raise); len(names) > 0 && usesOffsets(raise) {
+// SupplyOffsets appends the offsets that level needs. The caller does not hold the Turn. A failure is left to KeepOffsets,
+// so that it never prevents a raise.
+func (c *Changer) SupplyOffsets(ctx context.Context, level cluster.Level) {
+	if raise := (&cluster.Change{Kind: cluster.Raise, Level: level}); usesOffsets(raise) {
 		c.renewOffsets(ctx, raise)
 	}
 }
@@ -152,8 +161,8 @@ func (c *Changer) orderOffsets(ctx context.Context, change *cluster.Change) (isS
 		case at >= 0:
 			next = append(next, stored[at])
 		default:
-			c.Logger.Warn("no majority of the voting members knows a time zone, so its sales may close up to 26 hours late: "+
-				"update their tz databases", "zone", name)
+			c.Logger.Warn("no majority of the voting members has confirmed a time zone, so its sales may close at the wrong time; "+
+				"if this repeats, update their tz databases", "zone", name)
 		}
 		isSettled = isSettled && ok
 	}

@@ -127,10 +127,14 @@ func (c *Countdown) registrationOf(id string) (found cluster.Registration) {
 
 // awaitRaise counts until this node is the leader and the raise is due, and then returns the level to propose. It returns
 // 0 once the cluster has that level, or when ctx ends.
-func (c *Countdown) awaitRaise(ctx context.Context) cluster.Level {
+func (c *Countdown) awaitRaise(ctx context.Context, changer Changer) cluster.Level {
+	isDue := func() bool { return c.step(ctx) && c.config.Raft.Member().IsLeader() }
 	for !c.isRaised() {
-		if c.step(ctx) && c.config.Raft.Member().IsLeader() {
-			return cluster.MaxLevel
+		if isDue() {
+			changer.SupplyOffsets(ctx, cluster.MaxLevel)
+			if isDue() { // that can take seconds, in which a server may have been downgraded
+				return cluster.MaxLevel
+			}
 		}
 		if !c.registered.Wait(ctx, countInterval) {
 			c.saveAtShutdown()

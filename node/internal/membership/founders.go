@@ -41,7 +41,7 @@ type Founders struct {
 // Changer is what Finish needs of a changes.Changer.
 type Changer interface {
 	Order(ctx context.Context, change cluster.Change) error
-	SupplyOffsets(ctx context.Context, raise *cluster.Change)
+	SupplyOffsets(ctx context.Context, level cluster.Level)
 }
 
 // Await returns nil once an entry of the given kind may be appended to the log. Entries from front ends and time
@@ -112,7 +112,7 @@ func (f *Founders) Finish(ctx context.Context, changer Changer) error {
 			if f.Floor.Peers.Topology().Level >= raise.Level {
 				failure.Clear(f.Logger, "the cluster's feature level is set")
 			}
-			if level = f.Countdown.awaitRaise(ctx); level == 0 {
+			if level = f.Countdown.awaitRaise(ctx, changer); level == 0 {
 				return nil
 			}
 		}
@@ -124,7 +124,6 @@ func (f *Founders) Finish(ctx context.Context, changer Changer) error {
 			if err := f.Floor.prepare(ctx, &raise); err != nil {
 				return err
 			}
-			changer.SupplyOffsets(ctx, &raise)
 		}
 
 		attempt, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(searchInterval))
@@ -133,7 +132,7 @@ func (f *Founders) Finish(ctx context.Context, changer Changer) error {
 				failure.Report(f.Logger, severityOf(err), "the cluster's feature level could not be set yet", "error", err)
 				<-attempt.Done() // pause before the next attempt
 			} else {
-				changer.SupplyOffsets(ctx, &raise) // a new or restored cluster could not store them before
+				changer.SupplyOffsets(ctx, level) // a new cluster could not store any offsets before the raise
 			}
 		}
 		// Wait for the next entry. The timeout is needed because this node can become the leader without applying one.
