@@ -260,8 +260,8 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	AccountLimit: {"account_limit", "Daily limit reached",
 		"This account or email address has reached a daily limit. Try again later, or ask the organiser to book for you."},
 	ClosesCannotMove: {"closes_cannot_move", "Closing time cannot move",
-		"The end of sales (closes) moves with the event's start, but it would then be in the past, before opens or after the event, or " +
-			"it depends on the city's time zone, which is unknown. Nothing was changed. Set or clear closes in the same request."},
+		"The end of sales (closes) moves with the event's start, but it could then be in the past, before opens or after the event, so " +
+			"nothing was changed. Set or clear closes in the same request. If the city has no time zone, setting one may also help."},
 	AmbiguousTickets: {"ambiguous_tickets", "Ambiguous tickets",
 		"The request does not show which tickets to keep, or which ticket gets which type. List the ticketTypes of the seats " +
 			"to keep, including all used tickets. To cancel one ticket or change its type, use its ticket number."},

@@ -30,7 +30,8 @@ func cityCommand(p *cli.Program) *cobra.Command {
 and event IDs. NAME can be several words. To set only the time zone of an existing city, pass --zone
 and omit NAME. A city cannot be removed.
 
-The time zone is included in calendar files, and "demsctl import" uses it to convert UTC times.`,
+The time zone tells DEMS when events end, and how a closing time moves with its event. It is included
+in calendar files, and "demsctl import" uses it to convert UTC times.`,
 		Example: `  demsctl city add VAN Vancouver --zone America/Vancouver
   demsctl city add QUE Quebec City
   demsctl city add MTL --zone America/Montreal`,

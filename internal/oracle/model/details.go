@@ -78,6 +78,7 @@ func (s State) postpone(e, former *event, c *dems.Command) bool {
 	middle := start.Add(s.wallEnd(former).Sub(start) / 2)
 	hasEnd := func(d dems.Details) bool { return dayNumber(d.EndDate) != 0 || d.StartTime != 0 && d.EndTime != 0 }
 
+	var stays bool
 	results := map[int64]bool{} // the request is rejected unless all zones agree
 	for _, zone := range s.possibleZones(e.key.ID.City) {
 		wall, moved := was.Closes.Add(offsetAt(was.Closes, zone)), shift
@@ -88,15 +89,15 @@ func (s State) postpone(e, former *event, c *dems.Command) bool {
 			return false
 		}
 
-		d.Closes = was.Closes
-		if moved != 0 {
+		d.Closes, stays = was.Closes, moved == 0
+		if !stays {
 			d.Closes = momentOf(wall.Add(moved), zone)
 		}
 		results[d.Closes.UnixMilli()] = true
 	}
 
 	e.details = &d
-	return len(results) == 1 && (d.Closes.Equal(was.Closes) || instantOf(d.Closes) > s.now && d.Closes.After(d.Opens))
+	return len(results) == 1 && (stays || instantOf(d.Closes) > s.now && d.Closes.After(d.Opens))
 }
 
 // possibleZones returns the time zone of city, or a zone for every hour that it can be ahead of UTC if it has none.
