@@ -76,13 +76,15 @@ func (p *Plan) isOnSale(id dems.EventID, r rules) bool {
 	return !now.Before(r.opens) && !hasClosed && !hasEnded && !p.isClosedAtEnd(id, r)
 }
 
+// All time zones lie between these offsets from UTC.
+const minOffset, maxOffset = -12 * time.Hour, 14 * time.Hour
+
 // isClosedAtEnd reports whether closeAtEnd has closed the sales of an event, by this machine's tz database.
 func (p *Plan) isClosedAtEnd(id dems.EventID, r rules) bool {
-	// No time zone is further ahead of UTC, so the zone need not be loaded for an event that ends later than that.
-	const earliestZone = 14 * time.Hour
+	// The zone need not be loaded for an event that has not ended anywhere.
 	now, name := p.options.Today, p.options.Catalogue.Zone(id.City)
 	localEnd := dems.LocalEndOf(id, r.dates.details())
-	if !p.options.Catalogue.Settings.ClosesAtEnd() || name == "" || !r.closes.IsZero() || localEnd.Sub(now) > earliestZone {
+	if !p.options.Catalogue.Settings.ClosesAtEnd() || name == "" || !r.closes.IsZero() || localEnd.Sub(now) > maxOffset {
 		return false
 	}
 
@@ -100,7 +102,7 @@ func (p *Plan) onClocks(city dems.City, moment time.Time) (earliest, latest time
 	name := p.options.Catalogue.Zone(city)
 	location, err := zone.Load(name)
 	if name == "" || err != nil {
-		return moment.Add(-12 * time.Hour), moment.Add(14 * time.Hour) // all zones lie between these
+		return moment.Add(minOffset), moment.Add(maxOffset)
 	}
 	_, offset := moment.In(location).Zone()
 	local := moment.Add(time.Duration(offset) * time.Second)
