@@ -94,7 +94,7 @@ func reportRollback(p *cli.Program, r *rotation.Rotation, stamp string) error {
 	}
 	fmt.Fprintf(p.Stderr, "demsctl: warning: the cluster was rolled back, and has lost changes that the previous backup "+
 		"has: stop DEMS, and follow docs/operating/rolled-back-server.md\n")
-	return backupjob.NoteRollback(stamp, r.Cluster())
+	return backupjob.NoteRollback(stamp, backupjob.Saved{Cluster: r.Cluster(), At: time.Now()})
 }
 
 // reportDoubt returns an error if the new backup is unreliable. The command usually runs from a timer, where a

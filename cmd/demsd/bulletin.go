@@ -135,7 +135,7 @@ func (w *serverWatch) logProblems() []cluster.Problem {
 
 // rollbackProblems reports that a backup job has seen the cluster lose changes.
 func (w *serverWatch) rollbackProblems() []cluster.Problem {
-	if !backupjob.IsRolledBack(w.backupStamp) {
+	if _, found := backupjob.Rollback(w.backupStamp); !found {
 		return nil
 	}
 	return []cluster.Problem{cluster.Problemf(cluster.RolledBack, "The backups on its server have changes that the cluster "+

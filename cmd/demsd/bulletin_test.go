@@ -70,7 +70,7 @@ func TestProblemOfShortBackups(t *testing.T) {
 
 func TestProblemOfARollback(t *testing.T) {
 	w := &serverWatch{backupStamp: filepath.Join(t.TempDir(), "stamp"), started: time.Now(), certificates: &certificates{}}
-	if err := backupjob.NoteRollback(w.backupStamp, cluster.ID{1}); err != nil {
+	if err := backupjob.NoteRollback(w.backupStamp, backupjob.Saved{Cluster: cluster.ID{1}, Index: 9}); err != nil {
 		t.Fatal(err)
 	}
 	wantProblem(t, w, "rolled_back")

@@ -1,40 +1,98 @@
 package backupjob
 
 import (
+	"encoding/json"
 	"os"
+	"time"
 
 	"dems/cluster"
 	"dems/internal/stored/durable"
 )
 
-// RollbackSuffix names the file that says that the cluster has lost changes which a backup job had already saved. It
-// contains the ID of that cluster. An operator who accepts the loss deletes the file.
-const RollbackSuffix = ".rolled-back"
+const (
+	// savedSuffix names the file that identifies the newest entry in the log archive.
+	savedSuffix = ".saved"
+	// RollbackSuffix names the file that identifies saved data which the cluster has lost.
+	RollbackSuffix = ".rolled-back"
+)
 
-// NoteRollback records that the cluster id was rolled back. The record is durable, because a job sees a rollback only
-// once, and then continues with the new history.
-func NoteRollback(stamp string, id cluster.ID) error {
+// Saved identifies a log entry or a backup that a job has saved.
+type Saved struct {
+	Cluster cluster.ID     `json:"cluster"`
+	Index   uint64         `json:"index"`
+	Hash    cluster.Digest `json:"hash,omitzero"` // of the entry; zero for a backup
+	// At is when the data was written or saved, and never when its loss was noticed. An operator accepts the loss of
+	// everything up to some time, and that loss must not stop sales if it is noticed again.
+	At time.Time `json:"at"`
+}
+
+// SetSaved records the newest entry in the log archive. Nodes and front ends cannot read the archive, and compare the
+// cluster with this record before they start to work.
+func SetSaved(stamp string, newest Saved) error {
 	if stamp == "" {
 		return nil
 	}
-	return durable.Write(stamp+RollbackSuffix, 0o644, []byte(id.String()))
+	return writeSaved(stamp+savedSuffix, newest)
+}
+
+// LastSaved returns the value of the last SetSaved. It is zero if there is none, or if the file is damaged.
+func LastSaved(stamp string) Saved {
+	if stamp == "" {
+		return Saved{}
+	}
+	newest, _ := readSaved(stamp + savedSuffix)
+	return newest
+}
+
+// NoteRollback records that a majority of the nodes lacks or contradicts lost, which stops sales on this server. Of
+// several losses in one cluster, it keeps the newest. The record is durable, because a job sees a rollback only once,
+// and then continues with the new history.
+func NoteRollback(stamp string, lost Saved) error {
+	if stamp == "" {
+		return nil
+	}
+	if known, _ := Rollback(stamp); known.Index != 0 && known.Cluster == lost.Cluster && !lost.At.After(known.At) {
+		return nil
+	}
+	return writeSaved(stamp+RollbackSuffix, lost)
+}
+
+// Rollback returns the record of a rollback, and reports whether there is one. If the record doesn't say what was lost,
+// lost.Index is 0, and lost.At is the time of the file. Such a record is no proof.
+func Rollback(stamp string) (lost Saved, found bool) {
+	if stamp == "" {
+		return Saved{}, false
+	}
+	return readSaved(stamp + RollbackSuffix)
 }
 
 // ClearRollback deletes the record of a rollback if it is about another cluster than current. A restore changes the
 // cluster ID, so the operator has then chosen which history to keep.
 func ClearRollback(stamp string, current cluster.ID) error {
-	if !IsRolledBack(stamp) || current.IsZero() {
+	if lost, found := Rollback(stamp); !found || current.IsZero() || lost.Cluster == current {
 		return nil
-	}
-	recorded, err := os.ReadFile(stamp + RollbackSuffix)
-	if err != nil || string(recorded) == current.String() {
-		return err
 	}
 	return os.Remove(stamp + RollbackSuffix)
 }
 
-// IsRolledBack reports whether there is a record of a rollback.
-func IsRolledBack(stamp string) bool {
-	_, err := os.Stat(stamp + RollbackSuffix)
-	return stamp != "" && err == nil
+func writeSaved(path string, saved Saved) error {
+	data, err := json.Marshal(saved)
+	if err != nil {
+		return err
+	}
+	return durable.WritePublic(path, data)
+}
+
+func readSaved(path string) (saved Saved, exists bool) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return Saved{}, false
+	}
+
+	data, _ := os.ReadFile(path)
+	if json.Unmarshal(data, &saved) != nil {
+		saved = Saved{At: info.ModTime()}
+		_ = saved.Cluster.UnmarshalText(data) // version 0.12 stored only the cluster ID
+	}
+	return saved, true
 }

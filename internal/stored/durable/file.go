@@ -13,6 +13,27 @@ import (
 // as a temporary file.
 func Write(path string, mode fs.FileMode, pieces ...[]byte) error {
 	next := path + ".tmp"
+	if err := create(next, mode, pieces); err != nil {
+		return err
+	}
+	return Rename(next, path)
+}
+
+// WritePublic is like Write, for a file that every user must be able to read, whatever the umask is.
+func WritePublic(path string, data []byte) error {
+	const mode = 0o644
+	next := path + ".tmp"
+	if err := create(next, mode, [][]byte{data}); err != nil {
+		return err
+	}
+	if err := os.Chmod(next, mode); err != nil {
+		return err
+	}
+	return Rename(next, path)
+}
+
+// create writes pieces to a new file at next, in place of any that exists, and syncs it.
+func create(next string, mode fs.FileMode, pieces [][]byte) error {
 	if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -28,7 +49,7 @@ func Write(path string, mode fs.FileMode, pieces ...[]byte) error {
 	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return errors.Join(err, os.Remove(next))
 	}
-	return Rename(next, path)
+	return nil
 }
 
 // Rename renames a file within its folder.

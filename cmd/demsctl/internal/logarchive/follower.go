@@ -258,7 +258,7 @@ func (f *follower) startAgain(next *logfile.Range) {
 func (f *follower) reportRollback(index uint64, id cluster.ID) {
 	f.config.Logger.Error("the cluster was rolled back, and has lost saved entries; stop DEMS, and follow "+
 		"docs/operating/rolled-back-server.md", "index", index)
-	f.noteStampError(backupjob.NoteRollback(f.config.Stamp, id))
+	f.noteStampError(backupjob.NoteRollback(f.config.Stamp, backupjob.Saved{Cluster: id, Index: index, At: time.Now()}))
 }
 
 // save writes f.pending to a file. If that fails, the entries stay in memory for the next attempt.
