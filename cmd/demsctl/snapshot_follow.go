@@ -34,7 +34,16 @@ pauses, so that a node on the same disk can keep selling.
 after a minute, and retried until it succeeds, so it should skip files that it has already copied.
 Damaged files are first moved to the subdirectory damaged, so that they cannot replace good copies.
 The command must write its copies to disk before it exits, or a power cut there can leave them empty.
-For rsync, that takes --fsync, and version 3.2.4 or later on both machines.`,
+For rsync, that takes --fsync, and version 3.2.4 or later on both machines.
+
+The command also notices if the cluster was rolled back: a majority of the nodes then lacks or
+contradicts a saved entry. With --stamp, that stops sales on this server. If the whole disk was
+rolled back, only the copies still have such entries, so set --copy-list and --copy-back as well.
+After each start, the command then lists the latest hours at the destination, and downloads a few of
+the files that DIRECTORY lacks. It retries until that works, and delays nothing meanwhile.
+
+--copy-list must print one line for each file or directory, with the name as its last word. If each
+server has its own subdirectory at the destination, the names of those must end in a slash.`,
 		Example: `  demsctl snapshot follow log
   demsctl snapshot follow log --copy-log 'rsync --archive --fsync --ignore-existing "$1" vault.example.org:dems-log/'`,
 	}
@@ -43,6 +52,11 @@ For rsync, that takes --fsync, and version 3.2.4 or later on both machines.`,
 	// command could overwrite the copy of a backup with the log.
 	set := command.Flags()
 	copyLog := set.String("copy-log", "", "shell `command` that copies the log to another machine; $1 is an hour's directory")
+	copyList := set.String("copy-list", "",
+		"shell `command` that lists a directory at the destination of --copy-log; $1 is its path there, and is empty or "+
+			"ends in a slash")
+	copyBack := set.String("copy-back", "",
+		"shell `command` that downloads a file from the destination of --copy-log; $1 is its path there, and $2 the local file")
 	takeBackup := set.String("backup-command", "",
 		"shell `command` that saves and copies a full backup; it runs for a new cluster, and at most every 15 minutes "+
 			"after a gap in the log")
@@ -50,9 +64,10 @@ For rsync, that takes --fsync, and version 3.2.4 or later on both machines.`,
 		"the `directory` of snapshot rotate; without it, files are deleted only if disk space is short")
 	stamp := set.String("stamp", "",
 		"the --backup-stamp `file` of the front end on this machine, which then raises the alarm if the log is 5 "+
-			"minutes behind, or if the cluster was rolled back")
-	commandline.KeepQuotes(command.Flag("copy-log"))
-	commandline.KeepQuotes(command.Flag("backup-command"))
+			"minutes behind, and stops sales if the cluster was rolled back")
+	for _, name := range []string{"copy-log", "copy-list", "copy-back", "backup-command"} {
+		commandline.KeepQuotes(command.Flag(name))
+	}
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		api, err := connectForBackup(p, command)
@@ -72,6 +87,18 @@ For rsync, that takes --fsync, and version 3.2.4 or later on both machines.`,
 		}
 		if *copyLog != "" {
 			config.Copy = func(ctx context.Context, dir string) error { return logarchive.RunScript(ctx, *copyLog, dir) }
+		}
+		switch {
+		case *copyList != "" && *copyBack != "":
+			config.ListCopies = func(ctx context.Context, dir string) (string, error) {
+				return logarchive.ReadScript(ctx, *copyList, dir)
+			}
+			config.CopyBack = func(ctx context.Context, from, to string) error {
+				return logarchive.RunScript(ctx, *copyBack, from, to)
+			}
+		case *copyLog+*copyList+*copyBack != "":
+			logger.Warn("without both --copy-list and --copy-back, a rollback of this server's whole disk goes unnoticed; " +
+				"see docs/operating/backup-and-recovery.md")
 		}
 		if *takeBackup != "" {
 			config.TakeBackup = func(ctx context.Context) error { return logarchive.RunScript(ctx, *takeBackup) }

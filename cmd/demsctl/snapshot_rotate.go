@@ -4,10 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"dems/client"
+	"dems/cmd/demsctl/internal/logarchive"
 	"dems/cmd/demsctl/internal/rotation"
 	"dems/cmd/internal/cli"
 	"dems/internal/program/commandline"
@@ -56,8 +61,8 @@ For rsync, that takes --fsync, and version 3.2.4 or later on both machines.`,
 		"shell `command` that copies the new backup to another machine, for example with rsync; $1 is the backup's path")
 	commandline.KeepQuotes(command.Flag("copy"))
 	stamp := command.Flags().String("stamp", "",
-		"the --backup-stamp `file` of the front end on this machine; if disk space is short, --copy is missing or the "+
-			"cluster was rolled back, the command leaves a note next to this file, and the cluster status reports it")
+		"the --backup-stamp `file` of the front end on this machine, which then raises the alarm if disk space is short or "+
+			"--copy is missing, and stops sales if the cluster was rolled back")
 	logDir := command.Flags().String("log-archive", "",
 		"the `directory` of snapshot follow; if disk space is short, its oldest hours are deleted before any backup")
 
@@ -80,21 +85,63 @@ For rsync, that takes --fsync, and version 3.2.4 or later on both machines.`,
 		if r.Shortage != "" {
 			fmt.Fprintf(p.Stderr, "demsctl: warning: %s\n", r.Shortage)
 		}
-		err = errors.Join(err, reportRollback(p, r, *stamp))
+		err = errors.Join(err, reportRollback(command.Context(), p, api, r, *stamp))
 		return errors.Join(err, emitBackup(p, r.Path, r.View, ""), copyBackup(command.Context(), p, *script, r.Path),
 			reportDoubt(p, r))
 	}
 	return command
 }
 
-// reportRollback raises the alarm if the new backup shows a rollback, and clears it after a restore.
-func reportRollback(p *cli.Program, r *rotation.Rotation, stamp string) error {
+// reportRollback stops sales if the cluster has lost the previous backup's changes, and clears that record after a restore.
+func reportRollback(ctx context.Context, p *cli.Program, source logarchive.Source, r *rotation.Rotation, stamp string) error {
 	if !r.IsRolledBack {
 		return backupjob.ClearRollback(stamp, r.Cluster())
 	}
-	fmt.Fprintf(p.Stderr, "demsctl: warning: the cluster was rolled back, and has lost changes that the previous backup "+
-		"has: stop DEMS, and follow docs/operating/rolled-back-server.md\n")
-	return backupjob.NoteRollback(stamp, backupjob.Saved{Cluster: r.Cluster(), At: time.Now()})
+
+	// A lower index is no proof. The new backup may come from a node that lags, and the previous one may be damaged.
+	var isLost bool
+	previous, err := previousBackup(r.Path)
+	if err == nil {
+		isLost, err = logarchive.IsLost(ctx, source, previous)
+	}
+	switch {
+	case err != nil:
+		fmt.Fprintf(p.Stderr, "demsctl: warning: the new backup seems to be behind the previous one, but a rollback could "+
+			"not be confirmed: %v\n", err)
+		return nil
+	case !isLost:
+		fmt.Fprintln(p.Stderr, "demsctl: warning: the new backup is behind the previous one, but the nodes do not confirm a rollback")
+		return nil
+	}
+
+	fmt.Fprintln(p.Stderr, "demsctl: warning: the cluster was rolled back, and has lost changes that the previous backup "+
+		"has: follow docs/operating/rolled-back-server.md")
+	return logarchive.RecordLoss(stamp, previous)
+}
+
+// previousBackup checks and describes the backup of the same cluster that precedes the one at path in its directory.
+func previousBackup(path string) (backupjob.Saved, error) {
+	dir, newest := filepath.Split(path)
+	_, wanted, _ := backupjob.ParseFileName(newest)
+	entries, err := os.ReadDir(filepath.Clean(dir))
+	if err != nil {
+		return backupjob.Saved{}, err
+	}
+
+	for _, entry := range slices.Backward(entries) { // the names sort by time
+		at, id, isBackup := backupjob.ParseFileName(entry.Name())
+		if !isBackup || id != wanted || entry.Name() >= newest {
+			continue
+		}
+		view, err := client.CheckBackup(filepath.Join(dir, entry.Name()))
+		if err != nil {
+			return backupjob.Saved{}, err
+		}
+		saved := backupjob.Saved{Index: view.ID.Index, At: at}
+		err = saved.Cluster.UnmarshalText([]byte(id))
+		return saved, err
+	}
+	return backupjob.Saved{}, errors.New("the previous backup is missing")
 }
 
 // reportDoubt returns an error if the new backup is unreliable. The command usually runs from a timer, where a

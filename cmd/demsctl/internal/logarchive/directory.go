@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/stored/backupjob"
 	"dems/internal/stored/durable"
 	"dems/internal/stored/logfile"
 )
@@ -50,37 +51,41 @@ func writeFile(dir, hour string, entries *logfile.Range) error {
 	return durable.Rename(unfinished, filepath.Join(dir, hour, name.String()))
 }
 
-// lastSaved returns the end of the newest intact file in dir, or the zero position.
-func lastSaved(dir string, logger *slog.Logger) (position, error) {
+// lastSaved returns the last entry of the newest intact file in dir, and the hour of that file. It considers only the
+// files of the cluster id, unless that is zero. The results are zero if there is no such file.
+func lastSaved(dir string, id cluster.ID, logger *slog.Logger) (last backupjob.Saved, hour string, err error) {
 	hours, err := logfile.Hours(dir)
 	if err != nil {
-		return position{}, err
+		return backupjob.Saved{}, "", err
 	}
 
 	// Hours in the future are left from a clock that has been corrected since, so they count as the oldest.
 	future, _ := slices.BinarySearch(hours, logfile.HourOf(time.Now().Add(time.Hour)))
 	for _, hour := range slices.Backward(slices.Concat(hours[future:], hours[:future])) {
-		paths, err := inOrderOfWriting(filepath.Join(dir, hour))
+		paths, err := inOrderOfWriting(filepath.Join(dir, hour), id)
 		if err != nil {
-			return position{}, err
+			return backupjob.Saved{}, "", err
 		}
 		for _, path := range slices.Backward(paths) {
 			entries, err := logfile.Read(path)
 			if err == nil {
-				return endOf(entries), nil
+				return lastOf(entries), hour, nil
 			}
 			logger.Warn("a file cannot be used, so its entries are saved again if the nodes still have them", "error", err)
 		}
 	}
-	return position{}, nil
+	return backupjob.Saved{}, "", nil
 }
 
 // inOrderOfWriting returns the paths of the files in an hour's directory. Their indexes don't show that order after a
-// restore or a rollback.
-func inOrderOfWriting(dir string) (paths []string, err error) {
+// restore or a rollback. Unless id is zero, it omits the files of other clusters.
+func inOrderOfWriting(dir string, id cluster.ID) (paths []string, err error) {
 	names, err := logfile.Names(dir)
 	written := make(map[string]time.Time)
 	for _, name := range names {
+		if !id.IsZero() && name.Cluster != id {
+			continue
+		}
 		path := filepath.Join(dir, name.String())
 		if info, err := os.Stat(path); err == nil {
 			paths = append(paths, path)
@@ -91,11 +96,19 @@ func inOrderOfWriting(dir string) (paths []string, err error) {
 	return paths, err
 }
 
-// hasFilesOf reports whether dir has a file of the cluster id. It ignores directories that can't be read.
-func hasFilesOf(dir string, id cluster.ID) bool {
+// filesSince returns the files of the cluster id in dir, from the hour first on. It ignores directories that can't be read.
+func filesSince(dir, first string, id cluster.ID) (files []archived) {
 	hours, _ := logfile.Hours(dir)
-	return slices.ContainsFunc(hours, func(hour string) bool {
+	for _, hour := range hours {
+		if hour < first {
+			continue
+		}
 		names, _ := logfile.Names(filepath.Join(dir, hour))
-		return slices.ContainsFunc(names, func(name logfile.Name) bool { return name.Cluster == id })
-	})
+		for _, name := range names {
+			if name.Cluster == id {
+				files = append(files, archived{filepath.Join(dir, hour), name})
+			}
+		}
+	}
+	return files
 }

@@ -1,8 +1,9 @@
 // Package logarchive implements the continuous backup, demsctl snapshot follow. It saves the cluster's Raft log in
-// files, has them copied, and has a full backup taken whenever the log does not continue.
+// files, has them copied, and has a full backup taken whenever the log does not continue. It also finds the proof
+// of a rollback (proof.go), in the archive (witness.go) and among the copies (copy_check.go).
 //
-// Follow reads and saves on the caller's goroutine. Copying and full backups each have another, so that neither can
-// delay the files. Both have exited when Follow returns.
+// Follow reads and saves on the caller's goroutine. Copying, checking the copies and full backups each have another, so
+// that none can delay the files. They have exited when Follow returns.
 package logarchive
 
 import (
@@ -36,9 +37,7 @@ const (
 // Config configures Follow.
 type Config struct {
 	Dir    string
-	Source interface {
-		BackupLog(ctx context.Context, after uint64) (*client.BackupLogView, error)
-	}
+	Source Source
 	// Pruner is a *rotation.Log for Dir.
 	Pruner interface {
 		Prune(id cluster.ID) error
@@ -48,6 +47,10 @@ type Config struct {
 	Copy func(ctx context.Context, dir string) error
 	// Destination is any text that changes when Copy does. All hours are then copied again.
 	Destination string
+	// ListCopies returns the listing of dir at the destination; see list. CopyBack downloads the file from, a path there,
+	// to the local path to. The copies are checked for a rollback only if neither is nil.
+	ListCopies func(ctx context.Context, dir string) (string, error)
+	CopyBack   func(ctx context.Context, from, to string) error
 	// TakeBackup saves and copies a full backup. It may be nil.
 	TakeBackup func(ctx context.Context) error
 	Stamp      string // see package backupjob; may be ""
@@ -61,24 +64,23 @@ type position struct {
 	hash    cluster.Digest // zero if it is unknown
 }
 
-func endOf(entries *logfile.Range) position {
-	last := entries.LastEntry()
-	return position{entries.Cluster, entries.Last, last.Hash()}
+func positionOf(saved backupjob.Saved) position {
+	return position{saved.Cluster, saved.Index, saved.Hash}
 }
 
-// isRolledBack reports whether next, the response for the entries after p, comes from a log that doesn't contain p.
-func (p position) isRolledBack(next *logfile.Range) bool {
-	var unknown cluster.Digest
-	isComparable := next.After == p.index && p.hash != unknown && next.Previous != unknown
-	return next.After < p.index || isComparable && next.Previous != p.hash
+// seemsRolledBack reports whether next, the response for the entries after p, comes from a log that doesn't contain p.
+func (p position) seemsRolledBack(next *logfile.Range) bool {
+	return findingOf(backupjob.Saved{Cluster: p.cluster, Index: p.index, Hash: p.hash}, next) == lost
 }
 
 type follower struct {
 	config  Config
 	copier  *copier
 	backups *backupJob
+	witness *witness
 
 	position     position
+	isCompared   bool          // a read has shown whether the cluster has the entries that earlier processes have saved
 	isNewCluster bool          // the last break in the log was a change of the cluster ID
 	pending      logfile.Range // read, but not saved yet
 	nextFile     time.Time     // no file is written before then
@@ -103,9 +105,13 @@ func Follow(ctx context.Context, config Config) error {
 	f := &follower{config: config, backups: openBackupJob(config), cannotRead: condition.Condition{Grace: outageGrace}}
 	// Pages that are never written take no memory, whereas growing the buffer would need it twice.
 	f.pending.Encoded = make([]byte, 0, logfile.MaxEntriesBytes)
-	if f.position, err = lastSaved(config.Dir, config.Logger); err != nil {
+	newest, hour, err := lastSaved(config.Dir, cluster.ID{}, config.Logger)
+	if err != nil {
 		return err
 	}
+	f.position = positionOf(newest)
+	f.witness = newWitness(config, newest)
+	check := openCopyCheck(config, newest, hour)
 	if f.copier, err = openCopier(config); err != nil {
 		return err
 	}
@@ -117,6 +123,7 @@ func Follow(ctx context.Context, config Config) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	background.Go(func() { f.copier.run(ctx) })
+	background.Go(func() { check.run(ctx) })
 	background.Go(func() { f.backups.run(ctx) })
 
 	config.Logger.Info("saving the log", "directory", config.Dir, "after", f.position.index)
@@ -133,6 +140,7 @@ func (f *follower) run(ctx context.Context) error {
 		if !time.Now().Before(f.nextFile) {
 			f.save()
 		}
+		f.publish()
 		f.updateStamp()
 
 		if !hasMore {
@@ -170,6 +178,10 @@ func (f *follower) read(ctx context.Context) (hasMore bool, err error) {
 		return false, nil
 	}
 
+	if err := f.witness.checkInherited(ctx); err != nil {
+		return false, err
+	}
+
 	asked := time.Now()
 	view, err := f.fetch(ctx)
 	if err != nil {
@@ -181,14 +193,14 @@ func (f *follower) read(ctx context.Context) (hasMore bool, err error) {
 	}
 
 	at := f.position
-	if next.Cluster != at.cluster || at.index != 0 && (next.After > at.index || at.isRolledBack(next)) {
+	if next.Cluster != at.cluster || at.index != 0 && (next.After > at.index || at.seemsRolledBack(next)) {
 		// A file has only consecutive entries. The next read finds the break again, when those before it are saved.
 		if !f.pending.IsEmpty() {
 			return false, nil
 		}
-		f.startAgain(next)
-		return false, nil
+		return false, f.handleBreak(ctx, next)
 	}
+	f.isCompared = true
 
 	// The backup is requested only now that the new beginning of the log is known. An earlier one might end before it.
 	if at.index == 0 && next.Last > 0 {
@@ -197,7 +209,7 @@ func (f *follower) read(ctx context.Context) (hasMore bool, err error) {
 	}
 	if !next.IsEmpty() {
 		f.pending.Extend(next)
-		f.position = endOf(next)
+		f.position = positionOf(lastOf(next))
 	}
 	// Entries beyond the newest one mean that a node has understated how far it is, so there may be more of them.
 	if next.Last < view.Newest || next.Last > view.Newest && !next.IsEmpty() {
@@ -227,38 +239,72 @@ func (f *follower) fetch(ctx context.Context) (view *client.BackupLogView, err e
 	return view, err
 }
 
-// startAgain handles next, which does not continue the saved log. Later entries are useful only with a new backup.
-func (f *follower) startAgain(next *logfile.Range) {
-	at, logger := f.position, f.config.Logger
-	f.isNewCluster = next.Cluster != at.cluster
-	f.position = position{cluster: next.Cluster}
-
-	f.noteStampError(backupjob.ClearRollback(f.config.Stamp, next.Cluster))
-
+// handleBreak handles next, which does not continue the saved log. Later entries are useful only with a new backup. After an
+// error, the next read finds the break again.
+func (f *follower) handleBreak(ctx context.Context, next *logfile.Range) error {
+	at := f.position
 	switch {
-	case at.cluster.IsZero():
-		logger.Info("beginning a new log; recovery also needs a full backup", "cluster", next.Cluster)
-	// A restore never reuses an ID. If an earlier ID returns, the data was rolled back to before a restore.
-	case f.isNewCluster && hasFilesOf(f.config.Dir, next.Cluster):
-		f.reportRollback(at.index, next.Cluster)
-	case f.isNewCluster:
-		logger.Warn("the cluster has another ID, as after a restore; its log needs a new full backup",
-			"cluster", next.Cluster, "previous", at.cluster)
-	case at.isRolledBack(next):
-		f.reportRollback(at.index, next.Cluster)
-	default:
-		logger.Warn("the log has a gap, because the nodes have compacted entries before they were saved; later entries "+
-			"need a new full backup", "first", at.index+1, "last", next.After)
-		f.position.index = next.After
-		f.backups.request(f.savedAt, false)
+	case next.Cluster != at.cluster:
+		return f.changeCluster(ctx, next.Cluster)
+	case at.seemsRolledBack(next):
+		return f.handleRollback(ctx)
 	}
+
+	f.config.Logger.Warn("the log has a gap, because the nodes have compacted entries before they were saved; later entries "+
+		"need a new full backup", "first", at.index+1, "last", next.After)
+	f.isNewCluster = false
+	f.position = position{cluster: at.cluster, index: next.After}
+	f.backups.request(f.savedAt, false)
+	return nil
 }
 
-// reportRollback raises the alarm, because the cluster id lacks the last saved entry, which has index.
-func (f *follower) reportRollback(index uint64, id cluster.ID) {
-	f.config.Logger.Error("the cluster was rolled back, and has lost saved entries; stop DEMS, and follow "+
-		"docs/operating/rolled-back-server.md", "index", index)
-	f.noteStampError(backupjob.NoteRollback(f.config.Stamp, backupjob.Saved{Cluster: id, Index: index, At: time.Now()}))
+// changeCluster begins the log of the cluster id.
+func (f *follower) changeCluster(ctx context.Context, id cluster.ID) error {
+	hasReturned, err := f.witness.checkOtherCluster(ctx, id)
+	if err != nil {
+		return err
+	}
+
+	logger := f.config.Logger
+	switch previous := f.position.cluster; {
+	case previous.IsZero():
+		logger.Info("beginning a new log; recovery also needs a full backup", "cluster", id)
+	case hasReturned:
+		logger.Warn("an earlier cluster has returned, so the changes since a restore are missing; unless you have undone that "+
+			"restore, follow docs/operating/rolled-back-server.md", "cluster", id, "previous", previous)
+	default:
+		logger.Warn("the cluster has another ID, as after a restore; its log needs a new full backup",
+			"cluster", id, "previous", previous)
+	}
+
+	// An earlier ID may come from a front end that is out of date, and must not clear the current cluster's record.
+	if !hasReturned {
+		f.noteStampError(backupjob.ClearRollback(f.config.Stamp, id))
+	}
+	f.isNewCluster = true
+	f.position = position{cluster: id}
+	return nil
+}
+
+// handleRollback is called when one read has lacked or contradicted the entry at f.position.
+func (f *follower) handleRollback(ctx context.Context) error {
+	newest := f.witness.newest
+	isLost, err := f.witness.check(ctx, newest)
+	if err != nil {
+		return err
+	}
+
+	if !isLost {
+		f.config.Logger.Warn("the log seemed to be rolled back, but no saved entry proves that", "index", f.position.index)
+		// That read was wrong, or the next one finds a gap. Directly after a gap, however, the position is no saved entry,
+		// and the log may really end before it.
+		if f.position == positionOf(newest) {
+			return nil
+		}
+	}
+	f.isNewCluster = false
+	f.position = position{cluster: f.position.cluster}
+	return nil
 }
 
 // save writes f.pending to a file. If that fails, the entries stay in memory for the next attempt.
@@ -280,6 +326,8 @@ func (f *follower) save() {
 	}
 	f.cannotSave.Clear(logger, "the log can be saved again")
 	f.copier.add(hour, f.savedAt)
+	f.witness.newest = lastOf(&f.pending)
+	f.publish()
 	f.noteStampError(backupjob.BeginProgress(f.config.Stamp))
 
 	if hour != f.pruned {
@@ -290,6 +338,13 @@ func (f *follower) save() {
 	}
 	f.savedAt = f.readAt
 	f.pending = logfile.Range{Encoded: f.pending.Encoded[:0]}
+}
+
+// publish updates the witness's records. Until the first comparison, the record of an earlier process has to stay.
+func (f *follower) publish() {
+	if f.isCompared || len(f.witness.unrecorded) > 0 {
+		f.noteStampError(f.witness.publish())
+	}
 }
 
 // updateStamp records the time before which every change is saved and copied.

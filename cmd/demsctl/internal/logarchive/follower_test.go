@@ -1,6 +1,7 @@
 package logarchive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,16 @@ type world struct {
 	copied                               map[logfile.Name]bool
 	backups                              []time.Time
 	log                                  strings.Builder
+
+	clockError time.Duration // of the leader
+	// stale is the cluster ID, and lag the number of missing entries, in the responses before misleadsUntil.
+	stale         cluster.ID
+	lag           uint64
+	misleadsUntil time.Time
+
+	destination          map[string][]byte // the content of each path
+	listErr, downloadErr error
+	lists, downloads     int
 }
 
 var (
@@ -45,9 +56,9 @@ var (
 
 func inWorld(t *testing.T, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, id: cluster.ID{1}, copied: make(map[logfile.Name]bool)}
+		w := &world{t: t, id: cluster.ID{1}, copied: make(map[logfile.Name]bool), destination: make(map[string][]byte)}
 		w.config = Config{
-			Dir: t.TempDir(), Source: w, Pruner: w, Copy: w.copy, TakeBackup: w.takeBackup,
+			Dir: t.TempDir(), Source: w, Pruner: w, Copy: w.copy, ListCopies: w.list, CopyBack: w.copyBack, TakeBackup: w.takeBackup,
 			Stamp: filepath.Join(t.TempDir(), "stamp"), Logger: slog.New(slog.NewTextHandler(w, nil)),
 		}
 		w.start()
@@ -106,13 +117,17 @@ func (w *world) BackupLog(ctx context.Context, after uint64) (*client.BackupLogV
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	newest := uint64(len(w.entries))
+	id, newest := w.id, uint64(len(w.entries))
+	if time.Now().Before(w.misleadsUntil) {
+		id = cmp.Or(w.stale, id)
+		newest -= w.lag
+	}
 	if after == 0 {
 		after = w.compacted
 	} else if after < w.compacted || after > newest {
 		after = newest
 	}
-	r := logfile.Range{Head: logfile.Head{Cluster: w.id, After: after, Last: after}}
+	r := logfile.Range{Head: logfile.Head{Cluster: id, After: after, Last: after}}
 	if after > w.compacted {
 		r.Previous = w.entries[after-1].Hash()
 	}
@@ -135,6 +150,7 @@ func (w *world) copy(ctx context.Context, dir string) error {
 		w.copies = append(w.copies, filepath.Base(dir))
 		for _, name := range names {
 			w.copied[name] = true
+			w.destination[filepath.Base(dir)+"/"+name.String()], _ = os.ReadFile(filepath.Join(dir, name.String()))
 		}
 	})
 	return nil
@@ -149,7 +165,8 @@ func (w *world) sell(count int) { w.with(func() { w.sellLocked(count, []byte("sa
 
 func (w *world) sellLocked(count int, data []byte) {
 	for range count {
-		w.entries = append(w.entries, logfile.Entry{Index: uint64(len(w.entries) + 1), AppendedAt: time.Now(), Data: data})
+		at := time.Now().Add(w.clockError)
+		w.entries = append(w.entries, logfile.Entry{Index: uint64(len(w.entries) + 1), AppendedAt: at, Data: data})
 	}
 }
 
@@ -420,47 +437,9 @@ func TestAnotherHistoryIsSavedFromItsStart(t *testing.T) {
 	} {
 		inWorld(t, func(w *world) {
 			w.with(func() { change(w) })
+			time.Sleep(confirmPause)
 			w.expectFiles(want)
 			w.expectBackups(2)
-		})
-	}
-}
-
-func TestRollbackRaisesTheAlarmUntilARestore(t *testing.T) {
-	for name, test := range map[string]struct {
-		change       func(w *world)
-		isRolledBack bool
-	}{
-		"the log is shorter": {isRolledBack: true, change: func(w *world) { w.entries = w.entries[:2] }},
-		"the log has other entries": {isRolledBack: true, change: func(w *world) {
-			w.entries = w.entries[:2]
-			w.sellLocked(4, nil)
-		}},
-		"the cluster from before a restore returns": {isRolledBack: true, change: func(w *world) { w.id = cluster.ID{1} }},
-		"the cluster is restored":                   {change: func(w *world) { w.id = cluster.ID{3} }},
-		"the log has a gap": {change: func(w *world) {
-			w.sellLocked(10, nil)
-			w.compacted = 9
-		}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inWorld(t, func(w *world) {
-				expectAfter := func(change func(), want bool) {
-					t.Helper()
-					w.with(change)
-					time.Sleep(2 * filePeriod)
-					w.stop()
-					time.Sleep(time.Hour) // the next file is in another directory
-					w.start()
-					time.Sleep(2 * filePeriod)
-					if _, err := os.Stat(w.config.Stamp + ".rolled-back"); (err == nil) != want {
-						w.t.Errorf("the record of a rollback: %v, want one: %t", err, want)
-					}
-				}
-				expectAfter(func() { w.id = cluster.ID{2} }, false)
-				expectAfter(func() { test.change(w) }, test.isRolledBack)
-				expectAfter(func() { w.id = cluster.ID{4} }, false)
-			})
 		})
 	}
 }

@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os/exec"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -18,16 +20,27 @@ const maxOutputBytes = 1 << 10
 // The output appears only in the error, because a command that runs every two seconds would flood the log.
 func RunScript(ctx context.Context, script string, arguments ...string) error {
 	var output tail
+	return runScript(ctx, &output, &output, script, arguments)
+}
+
+// ReadScript is like RunScript, but returns the standard output.
+func ReadScript(ctx context.Context, script string, arguments ...string) (string, error) {
+	var printed strings.Builder
+	err := runScript(ctx, &printed, new(tail), script, arguments)
+	return printed.String(), err
+}
+
+func runScript(ctx context.Context, stdout io.Writer, stderr *tail, script string, arguments []string) error {
 	shell := exec.CommandContext(ctx, "/bin/sh", append([]string{"-ec", script, "sh"}, arguments...)...)
-	shell.Stdout = &output
-	shell.Stderr = &output
+	shell.Stdout = stdout
+	shell.Stderr = stderr
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }
 	// A successful command may leave a process behind that keeps the output open, such as a shared SSH connection.
 	shell.WaitDelay = time.Second
 
 	if err := shell.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return fmt.Errorf("%w: %s", cmp.Or(context.Cause(ctx), err), cmp.Or(string(bytes.TrimSpace(output)), "no output"))
+		return fmt.Errorf("%w: %s", cmp.Or(context.Cause(ctx), err), cmp.Or(string(bytes.TrimSpace(*stderr)), "no output"))
 	}
 	return nil
 }

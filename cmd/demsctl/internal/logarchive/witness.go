@@ -1,0 +1,84 @@
+package logarchive
+
+import (
+	"context"
+
+	"dems/cluster"
+	"dems/internal/stored/backupjob"
+)
+
+const rollbackMessage = "the cluster was rolled back, and has lost saved entries; follow docs/operating/rolled-back-server.md"
+
+// witness compares the cluster with the entries that this server has saved, and keeps the records beside the stamp up
+// to date. It belongs to the follower's goroutine.
+type witness struct {
+	config Config
+
+	newest backupjob.Saved // the last entry of the newest file; zero if there is no file
+	// inherited is the newest entry according to the stamp's record, if the archive ends elsewhere. The archive may have
+	// been rolled back with the data. It is zero once it has been checked.
+	inherited backupjob.Saved
+
+	unrecorded []backupjob.Saved // losses that are not in the record of a rollback yet
+	published  backupjob.Saved   // the value of newest when publish last stored it
+}
+
+func newWitness(config Config, newest backupjob.Saved) *witness {
+	w := &witness{config: config, newest: newest}
+	if recorded := backupjob.LastSaved(config.Stamp); recorded.Hash != newest.Hash {
+		w.inherited = recorded
+	}
+	return w
+}
+
+// check reports whether the cluster has lost saved, which may be zero. The next publish records such a loss.
+func (w *witness) check(ctx context.Context, saved backupjob.Saved) (isLost bool, err error) {
+	if saved.Index == 0 {
+		return false, nil
+	}
+	if isLost, err = IsLost(ctx, w.config.Source, saved); isLost {
+		w.config.Logger.Error(rollbackMessage, "index", saved.Index)
+		w.unrecorded = append(w.unrecorded, saved)
+	}
+	return isLost, err
+}
+
+// checkInherited must succeed before the first publish, which overwrites the record that w.inherited came from.
+func (w *witness) checkInherited(ctx context.Context) error {
+	_, err := w.check(ctx, w.inherited)
+	if err == nil {
+		w.inherited = backupjob.Saved{}
+	}
+	return err
+}
+
+// checkOtherCluster is called when the cluster's ID has changed to id.
+func (w *witness) checkOtherCluster(ctx context.Context, id cluster.ID) (hasReturned bool, err error) {
+	// A restore never reuses an ID. An earlier one returns if the data was rolled back to before a restore, if the operator
+	// has undone that restore, or if a front end is out of date. Only the files of id itself can prove a loss.
+	last, _, err := lastSaved(w.config.Dir, id, w.config.Logger)
+	if err != nil { // an unreadable archive proves nothing, and must not keep the new log from being saved
+		return false, nil
+	}
+	_, err = w.check(ctx, last)
+	return last.Index != 0, err
+}
+
+// publish stores the losses, and then the newest entry. In the other order, a crash would leave no trace of a loss.
+func (w *witness) publish() error {
+	for len(w.unrecorded) > 0 {
+		if err := RecordLoss(w.config.Stamp, w.unrecorded[0]); err != nil {
+			return err
+		}
+		w.unrecorded = w.unrecorded[1:]
+	}
+
+	if w.newest.Hash == w.published.Hash {
+		return nil
+	}
+	err := backupjob.SetSaved(w.config.Stamp, notInFuture(w.newest))
+	if err == nil {
+		w.published = w.newest
+	}
+	return err
+}
