@@ -29,12 +29,12 @@ var errDeleted = errors.New("the Raft log was deleted or replaced, so the node w
 // so the process may then crash at any access, and no check could prevent that.
 type Deletion struct {
 	path    string
-	opened  fs.FileInfo
 	noticed wait.Signal
 
 	isDeleted atomic.Bool
 
-	mu sync.Mutex
+	mu     sync.Mutex
+	opened fs.FileInfo
 	// first and last are the lowest and highest index of the writes (see decoding.IsWrite) that were stored after the
 	// deletion, or 0.
 	first, last uint64
@@ -77,6 +77,26 @@ func (d *Deletion) checkLocked() bool {
 		d.noticed.Set()
 	}
 	return isDeleted
+}
+
+// replace renames the file at from to target, which is the watched file, and watches the new one. It fails if the watched
+// file was deleted, because target may belong to other data by now.
+func (d *Deletion) replace(from, target string) error {
+	next, err := os.Stat(from)
+	if err != nil {
+		return err
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.checkLocked() {
+		return errDeleted
+	}
+	if err := os.Rename(from, target); err != nil {
+		return err
+	}
+	d.opened = next
+	return nil
 }
 
 // IsDeleted returns the result of the last check.

@@ -8,8 +8,10 @@
 // while the node was running; see Deletion. CheckStart repeats the cheap checks of Open.
 //
 // Empty prepares the directory of a removed node for its next incarnation. It requires proof that a majority of the
-// cluster knows of the removal. The previous data moves to replaced/, where it stays until DeleteReplaced. Nothing else
-// deletes committed data. RolledBack lists previous data that only an operator may delete.
+// cluster knows of the removal. The previous data moves to replaced/, where it stays until DeleteReplaced. RolledBack
+// lists previous data that only an operator may delete.
+//
+// RewriteLog removes the entries that both snapshots cover from raft.db, including its free pages.
 //
 // OpenStopped reads the directory of a stopped node, or its replaced/, without changing anything. If the directory is
 // damaged, it reads everything before the damage, and describes the rest as a Loss.

@@ -152,6 +152,9 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, err := removeLogCopy(path); err != nil {
+		config.Logger.Warn("could not delete an unfinished copy of the Raft log; the node does not need it", "error", err)
+	}
 	if folder.Deletion, err = watchDeletion(path); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}

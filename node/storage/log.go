@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +23,6 @@ import (
 // It stores every entry with a checksum over its index, term, type, data and time, and returns no
 // entry whose checksum is wrong. It reports a failed write or a damaged entry to Config.Fail, too.
 type Log struct {
-	bolt     *raftboltdb.BoltStore
 	path     string
 	dir      string
 	fail     func(error)                 // Config.Fail
@@ -32,6 +32,13 @@ type Log struct {
 	marking  *marking                    // records the feature level of new entries in node.json
 	deletion *Deletion                   // detects that raft.db was deleted
 	raise    atomic.Pointer[loggedRaise] // the first entry that raises the feature level, or nil
+
+	// RewriteLog holds both locks when it replaces bolt. Readers have their own, so that they never wait for the disk.
+	writeMu    sync.Mutex
+	revisions  uint64 // counts the writes that have deleted or overwritten entries
+	unwritable error  // if it is not nil, every write fails with it
+	swapMu     sync.RWMutex
+	bolt       *raftboltdb.BoltStore
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -83,12 +90,32 @@ func (l *Log) checkWrite(what string, err error) error {
 	return nil
 }
 
-func (l *Log) FirstIndex() (uint64, error) { return l.bolt.FirstIndex() }
+// write calls change, which writes to l.bolt.
+func (l *Log) write(change func() error) error {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if l.unwritable != nil {
+		return l.unwritable
+	}
+	return change()
+}
 
-func (l *Log) LastIndex() (uint64, error) { return l.bolt.LastIndex() }
+func (l *Log) FirstIndex() (uint64, error) {
+	l.swapMu.RLock()
+	defer l.swapMu.RUnlock()
+	return l.bolt.FirstIndex()
+}
+
+func (l *Log) LastIndex() (uint64, error) {
+	l.swapMu.RLock()
+	defer l.swapMu.RUnlock()
+	return l.bolt.LastIndex()
+}
 
 func (l *Log) GetLog(index uint64, entry *raft.Log) error {
+	l.swapMu.RLock()
 	err := checkedLog{l.bolt}.GetLog(index, entry)
+	l.swapMu.RUnlock()
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
 		return l.report(corruptAt(l.path, index, err))
 	}
@@ -98,6 +125,8 @@ func (l *Log) GetLog(index uint64, entry *raft.Log) error {
 // Contradicts reports whether the log contradicts a snapshot from the leader; see election.Contradicts. If it does, the
 // node must stop without acknowledging the snapshot. The next Open deletes the log's entries.
 func (l *Log) Contradicts(snapshot *raft.SnapshotMeta) (bool, error) {
+	l.swapMu.RLock()
+	defer l.swapMu.RUnlock()
 	return election.Contradicts(checkedLog{l.bolt}, snapshot)
 }
 
@@ -131,7 +160,13 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 		l.noteRaise(raiseIn(entry))
 	}
 
-	err := l.bolt.StoreLogs(sealed)
+	err := l.write(func() error {
+		// Raft deletes entries before it replaces them, but a copy of the log must not depend on that.
+		if last, err := l.bolt.LastIndex(); err != nil || len(sealed) > 0 && sealed[0].Index <= last {
+			l.revisions++
+		}
+		return l.bolt.StoreLogs(sealed)
+	})
 	l.deletion.stored(entries)
 	l.observe(time.Since(start))
 	l.showToTest(entries, true)
@@ -170,19 +205,24 @@ func (l *Log) CheckInMemory(entry *raft.Log) error {
 func (l *Log) DeleteRange(first, last uint64) error {
 	l.forgetRaise(first, last)
 	l.writing()
-	return l.checkWrite("raft log", l.bolt.DeleteRange(first, last))
+	return l.checkWrite("raft log", l.write(func() error {
+		l.revisions++
+		return l.bolt.DeleteRange(first, last)
+	}))
 }
 
 func (l *Log) Set(key, value []byte) error {
 	l.writing()
-	return l.checkWrite("raft term and vote", l.bolt.Set(key, sealValue(key, value)))
+	return l.checkWrite("raft term and vote", l.write(func() error { return l.bolt.Set(key, sealValue(key, value)) }))
 }
 
 // SetRefusals durably stores the node's encoded refusals, the commands that it skips because they trigger a bug.
 func (l *Log) SetRefusals(encoded []byte) error { return l.Set([]byte(keyRefusals), encoded) }
 
 func (l *Log) Get(key []byte) ([]byte, error) {
+	l.swapMu.RLock()
 	sealed, err := l.bolt.Get(key)
+	l.swapMu.RUnlock()
 	if err != nil {
 		return nil, err
 	}

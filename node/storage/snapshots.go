@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems/internal/stored/durable"
@@ -41,6 +42,7 @@ type Snapshots struct {
 	marking  *marking      // records each snapshot's feature level in node.json
 	deletion *Deletion     // detects that the data directory was deleted
 	naming   chan struct{} // a lock, held while Create chooses a name
+	renewing atomic.Bool   // Renew is in progress
 
 	mu         sync.Mutex
 	known      []*raft.SnapshotMeta     // the metadata as it was when it was written or first read; newest first
@@ -144,7 +146,25 @@ func (s *Snapshots) commit(id string) error {
 	if err := s.loadMeta(id); err != nil {
 		return err
 	}
+	return s.prune()
+}
 
+// Renew replaces all snapshots with new ones. take writes one. The node doesn't need them to continue, so meanwhile a
+// failed write is only returned, and doesn't stop it.
+func (s *Snapshots) Renew(take func() error) error {
+	s.renewing.Store(true)
+	defer s.renewing.Store(false)
+
+	for range retainSnapshots {
+		if err := take(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// prune deletes all but the newest retainSnapshots snapshots.
+func (s *Snapshots) prune() error {
 	folders, err := os.ReadDir(filepath.Join(s.dir, snapshotFolder))
 	known, _ := s.List() // never fails
 	if err != nil || len(known) < retainSnapshots {
@@ -263,10 +283,10 @@ func (s *snapshotSink) Close() error {
 	return s.report(s.snapshots.commit(s.ID()))
 }
 
-// Cancel deletes the unfinished snapshot.
+// Cancel deletes the unfinished snapshot. Raft's sink leaves it on the disk if it can't flush or close the file.
 func (s *snapshotSink) Cancel() error {
 	s.snapshots.untrack(s)
-	return s.SnapshotSink.Cancel()
+	return errors.Join(s.SnapshotSink.Cancel(), os.RemoveAll(filepath.Dir(s.stateFile())))
 }
 
 func (s *snapshotSink) report(err error) error { return s.snapshots.report(err) }
@@ -274,7 +294,7 @@ func (s *snapshotSink) report(err error) error { return s.snapshots.report(err) 
 // report stops the node if err is a failed write, and returns err. If files were deleted, only the snapshot fails. The
 // rest of the data directory may be deleted next, and the node's memory would then be the last copy.
 func (s *Snapshots) report(err error) error {
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !s.deletion.Check() {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !s.renewing.Load() && !s.deletion.Check() {
 		s.fail(WriteError("snapshot", s.dir, err))
 	}
 	return err
