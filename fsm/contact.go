@@ -228,6 +228,7 @@ func (m *Machine) setContact(customer dems.UserID, next *contact) {
 	t.changed = m.index
 
 	if former, number := t.find(customer); former != nil {
+		m.noteReplacedContact(former, next)
 		m.common.remove(former.hash())
 		t.Remove(number)
 		t.byID.Remove(hashOfUser(t.seed, customer), number)

@@ -16,10 +16,20 @@ func (m *Machine) operateOnContact(command *dems.Command, result *dems.Result) d
 	if err != nil {
 		return dems.MalformedRequest
 	}
+
+	code := m.changeContact(command, &change, result)
+	if code != dems.OK {
+		m.noteRejectedContact(command.Customer, &change)
+	}
+	return code
+}
+
+// changeContact is operateOnContact for change, the decoded payload of command.
+func (m *Machine) changeContact(command *dems.Command, change *cluster.ContactChange, result *dems.Result) dems.Code {
 	if !command.Customer.IsCustomer() || !isUser(command.Customer, m.cities) {
 		return dems.InvalidUserID
 	}
-	if code := permitContactChange(command, &change); code != dems.OK {
+	if code := permitContactChange(command, change); code != dems.OK {
 		return code
 	}
 
@@ -33,7 +43,7 @@ func (m *Machine) operateOnContact(command *dems.Command, result *dems.Result) d
 	case command.Op == dems.AddAccount && (former != nil || m.contacts.countAccounts(change.Address, 1) > 0):
 		code = dems.PreconditionFailed
 	case command.Op == dems.AddAccount, command.Op == dems.PutContact:
-		result.Outcome, code = m.putContact(command, former, &change)
+		result.Outcome, code = m.putContact(command, former, change)
 	case former == nil:
 		code = dems.ContactNotFound
 	case command.Op == dems.EraseContact:

@@ -42,6 +42,8 @@ type Machine struct {
 	timedWork  int         // how many more holds and waits may end because their time is over
 	timedFacts uint32      // how many timed changes and consequences it has so far; the next command is numbered after them
 
+	discardsContact bool // see Applied.DiscardsContact
+
 	buffers buffers
 }
 
@@ -82,6 +84,10 @@ type Applied struct {
 	// age of the youngest.
 	EarlyKeys   int
 	EarlyKeyAge time.Duration
+
+	// DiscardsContact says that the log up to this entry has a name or an address which the state now lacks. The entry has
+	// erased or overwritten it, or is a rejected write of it.
+	DiscardsContact bool
 }
 
 // Record is one line of a city log.
@@ -256,6 +262,8 @@ func (m *Machine) finish(applied Applied) (Applied, error) {
 	}
 	applied.StateDigest = m.Digest()
 	applied.Topology = m.topology.Index
+	applied.DiscardsContact = m.discardsContact
+	m.discardsContact = false
 	return applied, nil
 }
 
