@@ -58,6 +58,12 @@ const (
 	Restarting       ProblemCode = "restarting"  // it keeps restarting; also used for front ends
 )
 
+// Problems of a node whose disk keeps erased contacts. It still counts as healthy.
+const (
+	ErasureFailing ProblemCode = "erasure_failing" // it could not remove them from its own files
+	OldDataKept    ProblemCode = "old_data_kept"   // previous data remains until an operator deletes it
+)
+
 // Problems of a front end and its server. A front end can also have Unreachable, CertificateExpired and RolledBack.
 const (
 	CannotWrite       ProblemCode = "cannot_write"         // it could not commit a valid write
@@ -114,7 +120,7 @@ func ProblemCodes() []ProblemCode {
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
 		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk, WrongClock,
 		Stuck, BrokenState, WorkFailed, CertificateEnding, CAExpiring, Restarting, CannotRestart, DataDeleted, KeysDiffer,
-		InQuarantine, WrongReads, VersionDiffers, CannotLead, Deposed,
+		InQuarantine, WrongReads, VersionDiffers, CannotLead, Deposed, ErasureFailing, OldDataKept,
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"dems/node/internal/changes"
 	"dems/node/internal/clock"
 	"dems/node/internal/entries"
+	"dems/node/internal/erasure"
 	"dems/node/internal/faults"
 	"dems/node/internal/gate"
 	"dems/node/internal/handover"
@@ -152,6 +153,12 @@ func (n *Node) openState(self repair.Node) (err error) {
 		return err
 	}
 
+	n.sweeper = erasure.New(erasure.Config{
+		Dir: dir, Logger: config.Logger, Folder: n.folder, Phase: phase, Raft: n.raft, State: n.state, Now: n.clock.Now,
+		ShortOf: config.ShortOf, Failpoint: config.Failpoint,
+	})
+	n.applier.Erasures = n.sweeper
+
 	n.archive, err = archive.Open(archive.Config{
 		Dir: dir, CityLogBytes: cmp.Or(config.CityLogBytes, DefaultConfig().CityLogBytes), Logger: config.Logger,
 		Folder: n.folder, Phase: phase, State: n.state, Peers: n.peers, Confirm: n.applier.ConfirmOwn,
@@ -246,7 +253,7 @@ func (n *Node) assembleHealth() *health.Reporter {
 		SnapshotFailure: n.applier.SnapshotFailure, Contradiction: n.guard.Note, RolledBack: n.former.Kept,
 		WrongClock: n.clock.Problem, TwoClusters: n.split.Problem, CrashLoop: loops.Problem, Bugs: n.applier.Problems,
 		IsLogDeleted: n.folder.Deletion.Check, IsReplaceable: n.manager.IsReplaceable, CannotRestart: n.restart.Problems,
-		CannotJoin:       n.manager.CannotJoin,
+		CannotJoin: n.manager.CannotJoin, Erasure: n.sweeper.Problems,
 		BulletinProblems: func() []cluster.Problem { return n.gate.BulletinProblems() }, // the gate is assembled later
 	}
 	return reporter
@@ -292,6 +299,7 @@ func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver,
 		Public: n.calls, Peer: histories, Self: config.ID, Node: guardedCalls{n.calls, saver, log}, Proposals: proposals,
 		Authority: authority, Faults: n.applier.Faults, Raft: n.raft, Peers: n.peers, ReplaceFor: n.changer.ReplaceFor,
 		Deletion: n.folder.Deletion, Judge: n.judge, FindSuccessor: n.followers.FindSuccessorOf,
+		NoteArchive: n.sweeper.NoteArchive,
 	}
 	n.gateCalls = n.gate
 	n.gate.RememberFrontEnds(config.DataDir, config.Logger)

@@ -94,7 +94,8 @@ type Hooks struct {
 	Now func() time.Time
 	// LoadZone is the node's time zone database, which may be wrong. Nil: that of the machine.
 	LoadZone func(name string) (*time.Location, error)
-	// Failpoint is called at each step of a replacement with the step's name. It may block, and may be nil.
+	// Failpoint is called at each step of a replacement, and of rewriting the Raft log, with the step's name. It may block,
+	// and may be nil.
 	Failpoint func(step string)
 	// Proposing is called on the leader before it appends an entry. To simulate a faulty leader, it may block until ctx
 	// ends, or return an error, which rejects the entry. It may be nil.

@@ -18,6 +18,7 @@ import (
 	"dems/node/internal/changes"
 	"dems/node/internal/clock"
 	"dems/node/internal/directory"
+	"dems/node/internal/erasure"
 	"dems/node/internal/gate"
 	"dems/node/internal/handover"
 	"dems/node/internal/health"
@@ -59,6 +60,7 @@ type Node struct {
 	crashes *bugs.CrashWatch     // nil unless Config.RecordCrashes is set
 	applier *state.Applier       // applies the Raft log to state
 	archive *archive.Archive     // the history and the city logs
+	sweeper *erasure.Sweeper     // removes erased contacts from the files
 
 	// The remaining components.
 	queries    slots.Slots          // enforces Config.MaxQueries

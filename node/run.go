@@ -198,6 +198,8 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.applier.VoteAgain(n.phase.Work) })
 	// Expire deletes the data of the node's previous incarnation once it is no longer needed.
 	background.Go(func() { n.former.Expire(n.phase.Work) })
+	// The sweeper removes erased contacts from the Raft log and the snapshots.
+	background.Go(func() { n.sweeper.Run(n.phase.Work) })
 	// Keep looks for the cluster while there is no leader, and WatchCallers warns if the peers cannot reach this node.
 	// split looks for a second cluster that sells the same seats.
 	background.Go(func() { n.monitor.KeepInTouch(n.phase.Work) })

@@ -114,6 +114,8 @@ var table = []row{
 	{cluster.SlowDisk, Notice, ""},
 	{cluster.WrongClock, Notice, ""},
 	{cluster.Deposed, Notice, ""},
+	{cluster.ErasureFailing, Notice, ""}, // a full disk, its usual cause, raises the alarm itself
+	{cluster.OldDataKept, Notice, ""},
 }
 
 // unknown is the row of a code from a newer server. Nothing says that such a problem is harmless.

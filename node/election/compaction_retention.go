@@ -1,6 +1,8 @@
 package election
 
 import (
+	"errors"
+
 	"dems/quorum"
 
 	"github.com/hashicorp/raft"
@@ -32,6 +34,22 @@ func (m *Member) Compact() error {
 	m.compaction.setKeepsNothing(true)
 	defer m.compaction.setKeepsNothing(false)
 	return m.raft.Snapshot().Error()
+}
+
+// Snapshot takes a snapshot immediately, and keeps as much of the log as usual. Raft can't take one until it has applied an
+// entry since its start. The newest snapshot then has the current state, so that is no error.
+func (m *Member) Snapshot() error {
+	if err := m.raft.Snapshot().Error(); !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		return err
+	}
+	return nil
+}
+
+// ClearLogCache must be called after entries were removed from the log without Raft. A leader would otherwise still send
+// them to a follower.
+func (m *Member) ClearLogCache() {
+	// Any deletion clears the whole cache, and soleVoterLog keeps an empty range from the disk.
+	_ = m.cache.DeleteRange(1, 0) // always nil
 }
 
 func (c *compaction) setKeepsNothing(keepsNothing bool) {

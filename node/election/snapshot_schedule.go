@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/wait"
 )
 
 // Writing a snapshot slows a member down, so members take turns, and a majority stays fast. Time is divided
@@ -22,7 +23,17 @@ const (
 	// The steps are coarse so that members whose last snapshots differ in size mostly agree on the length.
 	shortTurn      = time.Second
 	shortTurnBytes = 16 << 20
+	// longTurns is the length of a long turn, in ordinary turns. It leaves ample time for a slow disk.
+	longTurns = 16
 )
+
+// AwaitLongTurn waits until this member's turn begins for work that takes several times as long as a snapshot. It reports
+// false if the node stops first.
+func (m *Member) AwaitLongTurn() bool {
+	members := Members(m.raft.GetConfiguration().Configuration())
+	length := longTurns * turnLength(m.compaction.currentSizes().newestBytes, m.config.SnapshotInterval)
+	return wait.For(m.config.Work, untilTurn(time.Now(), length, m.config.Node.Node, members))
+}
 
 // turnLength returns the length of a turn if the newest snapshot has state bytes. For a small state, a whole round of
 // turns takes at most interval.

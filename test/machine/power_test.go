@@ -16,6 +16,7 @@ import (
 
 	"dems"
 	"dems/fsm"
+	"dems/internal/stored/durable"
 	"dems/node/repair"
 	"dems/node/storage"
 	"dems/test/internal/harness"
@@ -111,6 +112,38 @@ func TestPowerLossDuringReplacement(t *testing.T) {
 			c.WaitIncident("readdition", victim, sinceStart, harness.ReadyDeadline)
 			c.expectRecovery()
 			c.ExpectOnlyReplaced(victim, sinceStart)
+		})
+	}
+}
+
+// TestPowerLossDuringSweep cuts the power of the whole cluster while a node replaces its raft.db, at each step.
+func TestPowerLossDuringSweep(t *testing.T) {
+	t.Parallel()
+	for _, step := range testscale.Of([]string{"rewrite-renamed"}, storage.RewriteSteps) {
+		t.Run(step, func(t *testing.T) {
+			points := harness.Failpoints{Dir: t.TempDir()}
+			// The short interval shortens the turns. Too few entries arrive to make a snapshot due.
+			c := newPowerCluster(t, "DEMSD_FAILPOINTS="+points.Dir, "DEMSD_SNAPSHOT_INTERVAL=100ms")
+			c.bootstrap()
+
+			// An erasure is overdue when the nodes start again. They leave the file alone while no contact changes.
+			for _, name := range c.Nodes {
+				disk := c.OpenDisk(name)
+				overdue := []byte(`{"incarnation": 1, "oldest": "2020-01-01T00:00:00Z"}`)
+				harness.MustSucceed(t, durable.Write(filepath.Join(c.MountPoint(name), "erasure.json"), 0o600, overdue))
+				harness.MustSucceed(t, disk.Close())
+			}
+			c.CutPower(c.Processes()...)
+			points.Arm(t, step)
+			harness.MustSucceed(t, c.powerOn(c.Nodes...))
+
+			c.load.Start()
+			points.WaitReached(t, step)
+			c.cutAllPower()
+			points.Disarm(t)
+
+			c.expectRecovery()
+			c.ExpectNoAccusations()
 		})
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"dems/cluster"
 )
 
-var searchedTickets = flag.Int("tickets", 100_000, "tickets in BenchmarkBookingsBesideSearches, as in 1000000")
+var searchedTickets = flag.Int("tickets", 100_000, "tickets in BenchmarkBookingsBesideSearches and BenchmarkSweep, as in 1000000")
 
 // worstSearch makes a search do the most work. Every customer is called Anna-Muller-N, so each word matches except the
 // last, and the search never stops early. No word is part of another, so none can be dropped.

@@ -43,6 +43,8 @@ type Gate struct {
 	ReplaceFor func(ctx context.Context, id cluster.NodeID, by string) error
 	// FindSuccessor returns a node that is fit to succeed leader. If wanted is not "", it considers only that node.
 	FindSuccessor func(ctx context.Context, leader, wanted cluster.NodeID) (cluster.NodeID, error)
+	// NoteArchive is called when the caller name has the Raft log up to the index after, and asks for more.
+	NoteArchive func(name string, after uint64)
 
 	board board
 }

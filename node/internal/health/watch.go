@@ -57,6 +57,7 @@ type Watch struct {
 	IsReplaceable    func() bool // enough other nodes are intact to replace this one after its log was deleted
 	CannotRestart    func() []cluster.Problem
 	BulletinProblems func() []cluster.Problem // what the front ends' bulletins reveal
+	Erasure          func() []cluster.Problem // erased contacts that remain on the disk
 	CannotJoin       func() *cluster.Problem  // nil unless the second node of the cluster is faulty
 
 	observed atomic.Pointer[[]cluster.Problem] // the last result of observe
@@ -106,6 +107,7 @@ func (w *Watch) localProblems() []cluster.Problem {
 	problems = append(problems, w.Bugs()...)
 	problems = append(problems, w.rollbackProblems()...)
 	problems = append(problems, w.Archive.Problems()...)
+	problems = append(problems, w.Erasure()...)
 
 	// A failure is remembered until the next snapshot, which may be a while away. If the cause was a gap in the city
 	// logs, it is not reported once that gap has been repaired or the feature level raised.

@@ -35,6 +35,7 @@ type Applier struct {
 	Phase     *lifecycle.Phase
 	Folder    *storage.Folder
 	Archive   Archive
+	Erasures  Erasures
 	Recent    *votes.Recent
 	Past      *votes.PastStates
 	Faults    *faults.Faults
@@ -98,6 +99,13 @@ type Archive interface {
 	BeforeInstall(state cluster.History) error
 	Installed(machine *fsm.Machine)
 	Check(ctx context.Context, taken *fsm.Snapshot, pause func()) error
+}
+
+// Erasures tracks the names and addresses that are in the node's files, but no longer in its state. Package erasure
+// documents the methods.
+type Erasures interface {
+	Erased(appended time.Time)
+	Installing(machine *fsm.Machine)
 }
 
 // Metrics are what an Applier measures.
@@ -233,6 +241,10 @@ func (a *Applier) countInMetrics(entry *raft.Log, applied *fsm.Applied) {
 func (a *Applier) notify(entry *raft.Log, applied *fsm.Applied) {
 	if a.Executed != nil && entry.Type == raft.LogCommand {
 		a.Executed(entry.Data, *applied)
+	}
+
+	if applied.DiscardsContact {
+		a.Erasures.Erased(entry.AppendedAt)
 	}
 
 	if applied.Topology == entry.Index { // this entry has changed the topology

@@ -32,6 +32,12 @@ import (
 // fixture is an applier over a real data folder, without Raft.
 type fixture struct{ *Applier }
 
+// ignoredErasures tracks nothing.
+type ignoredErasures struct{}
+
+func (ignoredErasures) Erased(time.Time)        {}
+func (ignoredErasures) Installing(*fsm.Machine) {}
+
 // noPeers is the directory of a node that is alone.
 type noPeers struct{}
 
@@ -53,7 +59,7 @@ func newFixture(t *testing.T) *fixture {
 		Dir: dir, Cities: cities, Logger: quiet, Phase: phase, Folder: folder, Peers: noPeers{},
 		State: New(cluster.Incarnation{Node: "n1", Number: 1}, cities, cluster.BackupID{}, phase, bugs.NewWatch(quiet)), Record: bugs.OpenRecord(dir, 1),
 		Recent: votes.NewRecent(), Past: votes.NewPastStates(votes.MaxPastStates), Committed: rollback.OpenCommitted(dir, 1, folder.Log, nil),
-		MembersChanged: func() {}, Revoked: func(map[string]time.Time) {},
+		Erasures: ignoredErasures{}, MembersChanged: func() {}, Revoked: func(map[string]time.Time) {},
 		Metrics: Metrics{
 			Apply: prometheus.ObserverFunc(func(float64) {}), Incidents: prometheus.NewCounterVec(prometheus.CounterOpts{}, []string{"kind"}),
 		},

@@ -84,6 +84,9 @@ func (a *Applier) Restore(reader io.ReadCloser) error {
 		return err
 	}
 
+	// This precedes install, because it compares the snapshot with what the node has applied.
+	a.Erasures.Installing(machine)
+
 	// From here on, readers see the new state, and Restore returns no more errors.
 	a.State.install(machine, received)
 
