@@ -14,6 +14,7 @@ depends: [systemd, ca-certificates, tzdata]
 scripts:
   postinstall: packaging/postinstall.sh
   preremove: packaging/preremove.sh
+  postremove: packaging/postremove.sh
 contents:
   - {src: "${PROGRAMS}/demsd", dst: /usr/bin/demsd, expand: true, file_info: {mode: 0755}}
   - {src: "${PROGRAMS}/demsctl", dst: /usr/bin/demsctl, expand: true, file_info: {mode: 0755}}
@@ -29,11 +30,12 @@ contents:
   - {src: packaging/dems-renew.timer, dst: /usr/lib/systemd/system/dems-renew.timer, file_info: {mode: 0644}}
   - {src: packaging/sysusers.conf, dst: /usr/lib/sysusers.d/dems.conf, file_info: {mode: 0644}}
   # A change to a released .conf makes dpkg stop and ask on every server where it was edited.
-  - {src: packaging/backup.conf, dst: /etc/dems/backup.conf, type: config|noreplace, file_info: {mode: 0600}}
   - {src: packaging/node.conf, dst: /etc/dems/node.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/frontend.conf, dst: /etc/dems/frontend.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/relay.conf, dst: /etc/dems/relay.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/mirror.conf, dst: /etc/dems/mirror.conf, type: config|noreplace, file_info: {mode: 0644}}
+  # This one is a template, which postinstall.sh installs, so it may change.
+  - {src: packaging/backup.conf, dst: /usr/share/dems/backup.conf, file_info: {mode: 0644}}
   - {src: packaging/alerts.yml, dst: /usr/share/dems/alerts.yml, file_info: {mode: 0644}}
   - {src: packaging/lintian-overrides, dst: /usr/share/lintian/overrides/dems, file_info: {mode: 0644}}
   - {src: packaging/copyright, dst: /usr/share/doc/dems/copyright, file_info: {mode: 0644}}

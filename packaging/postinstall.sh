@@ -7,6 +7,20 @@ install -d -o root -g dems-relay -m 0750 /etc/dems/relay
 install -d -o root -g dems-mirror -m 0750 /etc/dems/mirror
 install -d -o dems -g dems -m 0750 /etc/dems/members
 
+# dpkg would stop and ask whenever the template changes. The file is private, because a copy command may contain a password.
+# The checksum is that of the unedited file of 0.12.0, whose example neither syncs the backups nor copies the log.
+backup_conf=/etc/dems/backup.conf
+outdated=b99f43ce5f92f14a314b87e954cc7cfceb191fb1eaac6f762f128713c8e8c99a
+if [ ! -e $backup_conf ] || [ "$(sha256sum <$backup_conf)" = "$outdated  -" ]; then
+	install -m 0600 /usr/share/dems/backup.conf $backup_conf
+fi
+if grep -Eq '^ *DEMSCTL_COPY(_LOG)?=' $backup_conf && ! grep -q '^ *DEMSCTL_COPY_BACK=' $backup_conf; then
+	cat <<END
+If this server's whole disk is rolled back, it will sell the same seats again, because it does not read its copies.
+To prevent that, complete the copy commands in $backup_conf. See /usr/share/doc/dems/docs/operating/upgrade-notes.md.
+END
+fi
+
 # A node of 0.5.0 or earlier has no members file, and its data directory may already be missing when it next starts.
 record=/etc/dems/members/members.json
 has_served() { [ -e /var/lib/dems/topology.json ] || grep -qsx DEMS_KEY=/etc/dems/authority/tokens.key /etc/dems/demsctl.conf; }

@@ -5,6 +5,7 @@ package manual
 import (
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -22,10 +23,6 @@ func TestEveryCopyCommandFlushes(t *testing.T) {
 		if !strings.Contains(" .md .go .conf .sh .service .yml .yaml ", " "+path.Ext(name)+" ") {
 			continue
 		}
-		// Changing its commented example would stop unattended upgrades; see TestPackagedConfigurationIsUnchanged.
-		if strings.HasSuffix(name, "packaging/backup.conf") {
-			continue
-		}
 		text := read(t, name)
 		if path.Base(name) == "upgrade-notes.md" {
 			text = outdated.ReplaceAllString(text, "")
@@ -40,6 +37,15 @@ func TestEveryCopyCommandFlushes(t *testing.T) {
 	}
 	if found == 0 {
 		t.Error("no command was found")
+	}
+}
+
+func TestExampleInBackupConfIsTheRecipe(t *testing.T) {
+	commands := regexp.MustCompile(`DEMSCTL_COPY\w*='rsync.*`)
+	example := commands.FindAllString(read(t, "packaging/backup.conf"), -1)
+	recipe := commands.FindAllString(read(t, "docs/operating/backup-and-recovery.md"), -1)
+	if len(recipe) == 0 || !slices.Equal(example, recipe) {
+		t.Errorf("backup.conf has the commands %q, want %q", example, recipe)
 	}
 }
 

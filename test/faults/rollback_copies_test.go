@@ -1,0 +1,151 @@
+//go:build linux
+
+package faults
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"dems/internal/stored/backupjob"
+	"dems/internal/stored/logfile"
+	"dems/test/conformance"
+	"dems/test/internal/harness"
+)
+
+// copyingServer is the machine of the node n1, with the example in backup.conf. rsync is real, but its remote shell runs
+// the other side in the directory vault, and fails while that is missing.
+type copyingServer struct {
+	*harness.ProcessCluster
+	disk, vault string // disk has the log archive and the stamp
+	environment []string
+	follower    *harness.Child
+	sold        int
+}
+
+func startCopyingServer(t *testing.T, nodes int, environment ...string) *copyingServer {
+	dir := t.TempDir()
+	s := &copyingServer{
+		ProcessCluster: harness.StartProcesses(t, nodes, environment...),
+		disk:           filepath.Join(dir, "disk"), vault: filepath.Join(dir, "vault"),
+	}
+	shell := filepath.Join(dir, "remote-shell") // its arguments are -l USER HOST COMMAND...
+	example, err := os.ReadFile("../../packaging/backup.conf")
+	harness.MustSucceed(t, errors.Join(err, os.Mkdir(s.disk, 0o700), os.Mkdir(s.vault, 0o700),
+		os.WriteFile(shell, []byte(`shift 3 && cd "`+s.vault+`" && exec "$@"`), 0o600)))
+
+	s.environment = []string{"DEMS_ENDPOINTS=" + s.URL, "DEMS_KEY=" + s.TokenKey(), "RSYNC_RSH=sh " + shell}
+	for _, match := range regexp.MustCompile(`(?m)^#(DEMSCTL_\w+=)'(.*)'$`).FindAllStringSubmatch(string(example), -1) {
+		s.environment = append(s.environment, match[1]+match[2])
+	}
+
+	s.Environment = append(s.Environment, "DEMSD_BACKUP_STAMP="+s.stamp()) // for the processes that are restarted
+
+	s.Demsctl("--user", "TORM0001", "event", "add", "TORM100531", "seminar", "--capacity", "1000")
+	s.follow()
+	s.sellAndAwaitCopy()
+	return s
+}
+
+func (s *copyingServer) stamp() string { return filepath.Join(s.disk, "succeeded") }
+
+func (s *copyingServer) follow() {
+	s.follower = harness.StartChild(s.T, filepath.Join(s.disk, "journal"), s.environment, harness.Demsctl(), "snapshot", "follow",
+		filepath.Join(s.disk, "log"), "--stamp", s.stamp())
+}
+
+func (s *copyingServer) sell() (customer string) {
+	s.sold++
+	customer = fmt.Sprint("TORC:guest-", s.sold)
+	s.Must(customer, conformance.Operation{"op": "bookEvent", "customerID": customer, "eventID": "TORM100531", "eventType": "seminar"})
+	return customer
+}
+
+// sellAndAwait sells a seat, and waits until a log file in dir has that sale.
+func (s *copyingServer) sellAndAwait(dir string) {
+	_, name, _ := strings.Cut(s.sell(), ":")
+	harness.Eventually(s.T, harness.ReadyDeadline, dir+" has "+name, func() error {
+		if got := harness.RunProgram(s.T, "grep", "--recursive", "--quiet", "--include=*.demslog", name, dir); got.Status != 0 {
+			return errors.New(harness.Tail(filepath.Join(s.disk, "journal/log")))
+		}
+		return nil
+	})
+}
+
+func (s *copyingServer) sellAndAwaitCopy() { s.sellAndAwait(s.vault) }
+
+// whileStopped stops the machine, runs script with its two directories as $0 and $1, and starts it again.
+func (s *copyingServer) whileStopped(script string) {
+	harness.MustSucceed(s.T, errors.Join(s.follower.End(syscall.SIGTERM), s.Child("fe1").End(syscall.SIGTERM),
+		s.Child("n1").End(syscall.SIGTERM)))
+	harness.RunTool(s.T, "", "sh", "-ec", script, s.disk, filepath.Join(s.DataDir, "n1"))
+	s.Start("n1")
+	s.Start("fe1")
+	s.follow()
+	s.WaitHealthy(harness.ReadyDeadline)
+}
+
+const (
+	takeDiskSnapshot    = `rm "$0/journal/log"; for dir in "$0" "$1"; do cp -a "$dir" "$dir.snapshot"; done`
+	putBackDiskSnapshot = `for dir in "$0" "$1"; do rm -r "$dir"; mv "$dir.snapshot" "$dir"; done`
+)
+
+// expectProof waits until the follower has checked the copies.
+func (s *copyingServer) expectProof(want bool) {
+	s.T.Helper()
+	harness.Eventually(s.T, harness.ReadyDeadline, "the check of the copies", func() error {
+		journal, err := os.ReadFile(filepath.Join(s.disk, "journal/log"))
+		return errors.Join(err, checkContains(string(journal), " found="))
+	})
+	if lost, found := backupjob.Rollback(s.stamp()); found != want {
+		s.T.Fatalf("the record of a rollback is %+v, want one: %t", lost, want)
+	}
+}
+
+// TestCopiesProveRollbackOfTheOnlyServer can reach the copies only when the nodes have compacted the lost indexes.
+func TestCopiesProveRollbackOfTheOnlyServer(t *testing.T) {
+	t.Parallel()
+	s := startCopyingServer(t, 1, "DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=30", "DEMSD_TRAILING_LOGS=10")
+	s.whileStopped(takeDiskSnapshot)
+	s.expectProof(false)
+	s.sellAndAwaitCopy()
+	lastLost := s.Sequence()
+
+	harness.MustSucceed(t, os.Rename(s.vault, s.vault+".unreachable"))
+	s.whileStopped(putBackDiskSnapshot)
+	s.sellAndAwait(s.disk)
+	harness.Eventually(t, harness.ReadyDeadline, "the compaction", func() error {
+		s.sell()
+		_, body, err := s.Get("/v1/snapshot/log?after=0")
+		if err != nil {
+			return err
+		}
+		oldest, err := logfile.Decode(body)
+		if err == nil && oldest.After <= lastLost {
+			return fmt.Errorf("the log begins after %d", oldest.After)
+		}
+		return err
+	})
+
+	harness.MustSucceed(t, os.Rename(s.vault+".unreachable", s.vault))
+	s.expectProof(true)
+	harness.Eventually(t, harness.ReadyDeadline, "the alarm", func() error {
+		return checkContains(s.Try("cluster", "status", "-o", "json").Stdout, "rolled_back")
+	})
+}
+
+func TestCopiesProveNothingIfOneServerOfThreeIsRolledBack(t *testing.T) {
+	t.Parallel()
+	s := startCopyingServer(t, 3)
+	s.whileStopped(takeDiskSnapshot)
+	s.sellAndAwaitCopy()
+
+	s.whileStopped(putBackDiskSnapshot)
+	s.expectProof(false)
+	s.sellAndAwaitCopy()
+}
