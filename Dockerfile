@@ -14,6 +14,7 @@ RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -funcalign=16" -o /image/pr
 RUN sh packaging/zones.sh /usr/share/zoneinfo /image/zoneinfo
 # A new volume inherits the owner and permissions of the directory that it is mounted on.
 RUN mkdir -p -m 700 /image/volumes/authority /image/volumes/data /image/volumes/pki \
+    /image/volumes/backups /image/volumes/backup-status \
     /image/volumes/servers/n1 /image/volumes/servers/n2 /image/volumes/servers/n3 \
     /image/volumes/servers/n4 /image/volumes/servers/n5 /image/volumes/servers/n6 \
     /image/volumes/servers/n7 /image/volumes/servers/n8 /image/volumes/servers/n9 \
