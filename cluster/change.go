@@ -33,6 +33,8 @@ const (
 	PutSettings ChangeKind = 7
 
 	PutOffsets ChangeKind = 8 // replaces the UTC offsets of all time zones; only the leader proposes it
+
+	AcceptLoss ChangeKind = 9 // gives up the changes that a rollback has lost, and skips their ticket numbers
 )
 
 // Change is an administrative change to the topology, the history or the settings. It is unrelated to dems.Change,
@@ -44,7 +46,9 @@ type Change struct {
 	Node    NodeID         // PutNode, RemoveNode
 	Address string         // PutNode
 	City    dems.NamedCity // PutCity, PutZone
-	Before  time.Time      // TrimHistory: segments whose facts are all earlier are dropped
+	// Before is, for TrimHistory, the time before which all facts of a segment must be for it to be dropped. For
+	// AcceptLoss, it is the new Topology.LossAccepted, which the leader moves forward to the current time.
+	Before time.Time
 
 	Zone     string        // PutZone: the zone's name in the tz database
 	Settings dems.Settings // PutSettings
@@ -63,7 +67,8 @@ type Change struct {
 
 	// Secret is a random value from which the key for ticket codes is derived, so it must never be printed. The state
 	// machine uses the Secret of the Raise to level 3 and, in a restored cluster, that of the Raise that assigns the
-	// new cluster ID. A Raise to a level below 3 does not encode it.
+	// new cluster ID. A Raise to a level below 3 does not encode it. That of AcceptLoss decides how many ticket numbers
+	// are skipped.
 	Secret [16]byte
 
 	// The Raise that assigns the cluster's ID also lists the history that the cluster starts without, for example
@@ -101,7 +106,7 @@ func (c *Change) Check() error {
 	}
 
 	switch c.Kind {
-	case Raise, RemoveNode:
+	case Raise, RemoveNode, AcceptLoss:
 		return nil
 	case PutNode:
 		return checkAddress(c.Address)
@@ -127,6 +132,9 @@ func (c *Change) hasSwitch() bool {
 
 // Needs returns the feature level that a binary must support to apply the change.
 func (c *Change) Needs() Level {
+	if c.Kind == AcceptLoss {
+		return Level(feature.AcceptedLoss.Level())
+	}
 	if c.Kind == PutSettings && c.Settings.CloseCustomWhenOver != nil {
 		return Level(feature.CustomClosing.Level())
 	}
@@ -240,6 +248,9 @@ func ChangeFields(c *Codec, change *Change) {
 		}
 	case PutOffsets:
 		OffsetsFields(c, &change.Offsets)
+	case AcceptLoss:
+		c.Time(&change.Before)
+		c.Fixed(change.Secret[:])
 	default:
 		c.Check(false, "unknown kind of change")
 	}

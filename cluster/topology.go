@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"time"
 
 	"dems"
 	"dems/internal/feature"
@@ -103,6 +104,9 @@ type Topology struct {
 	// FirstCities are the cities that the cluster had at the beginning of its log. A node that applies the log from the
 	// beginning, without a Raft snapshot, starts with them.
 	FirstCities string `json:"firstCities"`
+	// LossAccepted is zero until an operator accepts the loss of changes after a rollback. Lost data from up to that time
+	// then no longer stops sales.
+	LossAccepted time.Time `json:"lossAccepted,omitzero"`
 }
 
 // HasID reports whether the cluster has been assigned its ID, which also sets Sites. The level does not imply this: a
@@ -133,7 +137,8 @@ func (t *Topology) Nodes(phases ...Phase) []NodeID {
 // Equal reports whether two topologies are the same.
 func (t *Topology) Equal(other *Topology) bool {
 	return t.Level == other.Level && t.Cluster == other.Cluster && t.Index == other.Index &&
-		t.Cities == other.Cities && t.FirstCities == other.FirstCities && slices.Equal(t.Sites, other.Sites)
+		t.Cities == other.Cities && t.FirstCities == other.FirstCities && slices.Equal(t.Sites, other.Sites) &&
+		t.LossAccepted.Equal(other.LossAccepted)
 }
 
 // TopologyFields encodes or decodes a topology, in Raft snapshots and node statuses.
@@ -144,6 +149,17 @@ func TopologyFields(c *Codec, t *Topology) {
 	List(c, &t.Sites, MaxRegistrations, 1, siteFields)
 	Text(c, &t.Cities, dems.MaxCitiesBytes)
 	Text(c, &t.FirstCities, dems.MaxCitiesBytes)
+
+	// Stored data has no protocol. An older server must be able to decode the topology, to learn that it lacks the level.
+	isUnderstood := c.Protocol == 0 || feature.Has(c.Protocol, feature.AcceptedLoss)
+	if isUnderstood && feature.Has(t.Level, feature.AcceptedLoss) {
+		isAccepted := !t.LossAccepted.IsZero()
+		c.Flag(&isAccepted)
+		if isAccepted {
+			c.Time(&t.LossAccepted)
+			c.Check(!t.LossAccepted.IsZero(), "an accepted loss without a time")
+		}
+	}
 }
 
 func siteFields(c *Codec, site *Site) {

@@ -69,7 +69,8 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 		return "the cluster has not begun level 3"
 	}
 
-	if (change.Kind == cluster.PutSettings || change.Kind == cluster.PutOffsets) && change.Needs() > m.Level() {
+	needsLaterLevel := change.Kind == cluster.PutSettings || change.Kind == cluster.PutOffsets || change.Kind == cluster.AcceptLoss
+	if needsLaterLevel && change.Needs() > m.Level() {
 		return fmt.Sprintf("the cluster has not begun level %d", change.Needs())
 	}
 
@@ -94,6 +95,8 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 		done = m.putSettings(change)
 	case cluster.PutOffsets:
 		m.changeCatalogue(func(c *catalogue) { c.offsets = change.Offsets })
+	case cluster.AcceptLoss:
+		done = m.acceptLoss(change)
 	}
 
 	if done != "" && change.By != "" { // the raise that bootstraps a cluster has no By, and is no incident

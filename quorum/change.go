@@ -22,8 +22,8 @@ type Sighting struct {
 var cityCharacters = rangetable.Assigned("15.0.0")
 
 // CheckChange decides whether the leader may propose change, an operator's request to change the cluster's feature
-// level, nodes, cities or settings, or to trim its history. If not, the result has an error code and an explanation.
-// found is used only for cluster.PutNode.
+// level, nodes, cities or settings, to trim its history, or to accept a loss. If not, the result has an error code and an
+// explanation. found is used only for cluster.PutNode.
 func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Changed {
 	switch {
 	case change.Kind == cluster.Raise:
@@ -32,7 +32,7 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 		return cluster.Refusef(dems.UpgradeRequired,
 			"This change needs feature level %d, but the cluster is at a lower level. Run demsctl cluster "+
 				"upgrade --yes.", change.Needs())
-	case change.Kind == cluster.TrimHistory, change.Kind == cluster.PutSettings:
+	case change.Kind == cluster.TrimHistory, change.Kind == cluster.PutSettings, change.Kind == cluster.AcceptLoss:
 		return cluster.Changed{}
 	case change.Kind == cluster.PutNode:
 		return v.checkPutNode(change.Node, change.Address, found)

@@ -97,6 +97,8 @@ const (
 	// SpentProofs means that sign-in codes and links end when they are exchanged for a token, and when an account loses
 	// their address.
 	SpentProofs
+	// AcceptedLoss means that an operator can accept the loss of changes after a rollback.
+	AcceptedLoss
 	// Countdown means that a node's status reports its wait for the automatic raise. It depends only on the protocol.
 	Countdown
 	// GuardedRemovals means that a removal which doesn't say what happens to the bookings is rejected if rebooking would
@@ -134,7 +136,8 @@ var levels = [...]uint8{
 	ShowEnds: 8, OverLimit: 8, TicketSearch: 8, LooseSearch: 8,
 	OfflineDoors: 9, LateScans: 9, OneEnd: 9, SkippedNumbers: 9, VisitorNotices: 9,
 	ReadsOutsideState: 10, Contacts: 10, Outbox: 10,
-	SpentProofs: 11, Countdown: 11, GuardedRemovals: 11, KeptCapacity: 11, MovingCloses: 11, KeptTypes: 11, WaitingTypes: 11,
+	AcceptedLoss: 11,
+	SpentProofs:  11, Countdown: 11, GuardedRemovals: 11, KeptCapacity: 11, MovingCloses: 11, KeptTypes: 11, WaitingTypes: 11,
 	ExtendedOffers: 11, WaitingListMail: 11, ErasedWaits: 11, CustomClosing: 11, OrderedScans: 11,
 }
 

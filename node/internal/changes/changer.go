@@ -131,6 +131,11 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 		return c.trim(ctx, change)
 	}
 
+	// The loss includes what the requesting server has not seen, but another server or a copy may show later.
+	if now := c.Clock.Now(); change.Kind == cluster.AcceptLoss && now.After(change.Before) {
+		change.Before = now
+	}
+
 	change.Level = cmp.Or(change.Level, cluster.MaxLevel)
 	if change.Kind == cluster.Raise && change.Level == view.Topology.Level {
 		return cluster.Changed{Index: view.Topology.Index}, nil // the cluster already has that level
@@ -237,9 +242,9 @@ func (c *Changer) isBehindRouter(change *cluster.Change, found *quorum.Sighting)
 
 // Order fills in the fields of change that the leader determines, and appends it to the log without further checks.
 //
-// Apart from the time, these fields matter only for a raise of the feature level: a new secret for ticket codes, and
-// the nodes' addresses. The raise that gives the cluster its ID also uses that ID, and the list of
-// history that was missing from the backup that the cluster was restored from.
+// Apart from the time and the secret of an accepted loss, these fields matter only for a raise of the feature level: a
+// new secret for ticket codes, and the nodes' addresses. The raise that gives the cluster its ID also uses that ID,
+// and the list of history that was missing from the backup that the cluster was restored from.
 func (c *Changer) Order(ctx context.Context, change cluster.Change) error {
 	change.Time = c.Clock.Now()
 	var random cluster.ID

@@ -100,7 +100,8 @@ func (d *Directory) Topology() cluster.Topology {
 }
 
 // Keep adopts next if it is newer than the known topology. The caller has either applied next from the log, or has
-// proof of it from other nodes. Keep writes it to disk only if the level, the cluster's ID or the sites have changed.
+// proof of it from other nodes. Keep writes it to disk only if a part has changed that the node needs before it has
+// replayed its log.
 func (d *Directory) Keep(next cluster.Topology) error {
 	d.keeping <- struct{}{}
 	defer func() { <-d.keeping }()
@@ -109,7 +110,8 @@ func (d *Directory) Keep(next cluster.Topology) error {
 	if next.Index <= known.Index || !next.HasID() {
 		return nil
 	}
-	if next.Level != known.Level || next.Cluster != known.Cluster || !slices.Equal(next.Sites, known.Sites) {
+	if next.Level != known.Level || next.Cluster != known.Cluster || !slices.Equal(next.Sites, known.Sites) ||
+		!next.LossAccepted.Equal(known.LossAccepted) {
 		if err := d.folder.KeepTopology(&next); err != nil {
 			return err
 		}
