@@ -67,6 +67,7 @@ const (
 // Problems of a front end and its server. A front end can also have Unreachable, CertificateExpired and RolledBack.
 const (
 	CannotWrite       ProblemCode = "cannot_write"         // it could not commit a valid write
+	SalesStopped      ProblemCode = "sales_stopped"        // it has proof of a rollback, and only serves reads and check-ins
 	BackupFailing     ProblemCode = "backup_failing"       // the last backup failed, or could not be copied
 	BackupOverdue     ProblemCode = "backup_overdue"       // no backup has succeeded for too long
 	RenewalFailing    ProblemCode = "renewal_failing"      // it cannot get an HTTPS certificate from the public CA

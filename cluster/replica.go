@@ -270,6 +270,9 @@ type NodeStatus struct {
 	Rechecking bool
 
 	Countdown Countdown // zero if either end of the connection lacks feature.Countdown
+	// HasRollbackProof is set if the node's server has saved data that the cluster has lost. It is false if either end of
+	// the connection lacks feature.AcceptedLoss.
+	HasRollbackProof bool
 }
 
 // FrontEndLevel is the name of a front end, and the highest feature level that it supports.

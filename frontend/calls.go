@@ -31,7 +31,8 @@ type calls struct {
 type writeCalls interface {
 	// Do executes a write. The caller sets command.Time. If the nodes reject the command, for example because the event
 	// is full, that is not an error: Reply.Result.Code has the reason. Errors are Unavailable, NoMajority and
-	// Indeterminate, and UpgradeRequired if command needs a higher feature level than the cluster has.
+	// Indeterminate, and UpgradeRequired if command needs a higher feature level than the cluster has. While a rollback has
+	// stopped sales, every write except those at the door fails with Unavailable.
 	Do(ctx context.Context, command dems.Command) (Reply, error)
 	// DoSome executes a prefix of commands, which may include reads, and returns their results. There is at least one
 	// result, unless there is an error. The error belongs to the first command without a result, and is one of those of

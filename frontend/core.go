@@ -54,6 +54,9 @@ type Config struct {
 	Bulletin func() cluster.Bulletin
 	// Notes returns the Notes of this front end's cluster status. It may be nil.
 	Notes func() []string
+	// BackupStamp is the path of the stamp of the server's backup jobs; see package backupjob. If the files beside it prove
+	// that the cluster was rolled back, sales stop. Optional.
+	BackupStamp string
 	// Logger is required.
 	Logger *slog.Logger
 	// Metrics registers the metrics. Default: there are none.
@@ -100,6 +103,7 @@ type Core struct {
 
 	sampler     *sampler
 	rollbacks   *rollbackWatch
+	proof       *backups.Proof
 	revocations *revocationWatch
 
 	acknowledged *members.Acknowledged
@@ -144,11 +148,18 @@ func assemble(config Config) *Core {
 	follower := feed.NewFollower(tracker, level, strikes, acknowledged, group, logger)
 	revocations := &revocationWatch{members: tracker, read: asker.Revocations, revoked: config.Revoked}
 
+	log := &backups.LogReader{
+		Members: tracker, WrongRead: strikes.WrongRead, LatestIndex: asker.LatestIndex, Workers: group,
+		Sources: &hedge.Sources{Workers: group, Judge: strikes, Kind: cluster.EntriesRead},
+	}
+	proof := &backups.Proof{Stamp: config.BackupStamp, Log: log, Logger: logger}
+	writer.Rollback = proof
+
 	checker := &health.Checker{
 		Members: tracker, Writes: writer, Outdated: level.Outdated, StrikesOf: strikes.StrikesOf, Cities: asker.FirstCities,
 		ReadProblems: strikes.ReadProblems, KnowsRevocations: revocations.isInformed, Workers: group, Logger: logger,
 		FrontEnd: config.ID, Bulletin: config.Bulletin, Notes: config.Notes, RevokedBefore: revocations.lastKnown,
-		CannotWrite: condition.Condition{Grace: outageGrace},
+		CannotWrite: condition.Condition{Grace: outageGrace}, Rollback: proof,
 	}
 
 	votes := &sampler{watch: writer.Watch(), members: tracker, workers: group}
@@ -159,19 +170,17 @@ func assemble(config Config) *Core {
 			Members: tracker, LatestIndex: asker.LatestIndex, StrikesOf: strikes.StrikesOf,
 			Workers: group, Logger: logger,
 		},
-		logCall: &backups.LogReader{
-			Members: tracker, WrongRead: strikes.WrongRead, Workers: group,
-			Sources: &hedge.Sources{Workers: group, Judge: strikes, Kind: cluster.EntriesRead},
-		},
+		logCall: log,
 		operatorCalls: &admin.Operator{
 			FrontEnd: config.ID, Version: config.Version, Members: tracker, Targets: writer.Targets(),
-			Revocations: asker.Revocations, Level: level, Workers: group, Logger: logger,
+			Revocations: asker.Revocations, Level: level, Rollback: proof, Workers: group, Logger: logger,
 		},
 	}
 
 	return &Core{
 		calls: served, workers: group, metrics: counts, members: tracker, judge: strikes, proposer: writer, reader: asker,
 		level: level, follower: follower, checker: checker, sampler: votes, revocations: revocations, acknowledged: acknowledged,
+		proof: proof,
 		rollbacks: &rollbackWatch{
 			members: tracker, acknowledged: acknowledged, cities: asker.FirstCities, log: writer,
 			follower: follower, alarm: checker, logger: logger,
@@ -189,6 +198,7 @@ func (c *Core) Run(ctx context.Context) {
 	c.workers.Start(c.follower.Run)
 	c.workers.Start(c.judge.WatchPrograms)
 	c.workers.Start(c.rollbacks.run)
+	c.workers.Start(c.proof.Run)
 	c.workers.Start(c.reader.LearnCities)
 	if c.revocations.revoked != nil {
 		c.workers.Start(c.revocations.run)

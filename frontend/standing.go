@@ -15,12 +15,14 @@ type Standing struct {
 	// Outdated is the error that requests get because the nodes are too old for this front end, or because the cluster
 	// has not been raised to cluster.Floor. It is nil otherwise, also while a new cluster bootstraps.
 	Outdated error
+	// IsStopped reports whether sales and email have stopped, because the cluster was rolled back.
+	IsStopped bool
 }
 
 // Standing returns what the last polls have shown.
 func (c *Core) Standing() Standing {
 	view := c.members.View()
-	standing := Standing{Level: view.Level(), InTouch: view.IsInTouch()}
+	standing := Standing{Level: view.Level(), InTouch: view.IsInTouch(), IsStopped: c.proof.Stop() != nil}
 	if err := c.level.Outdated(); err != nil {
 		standing.Outdated = err
 	}

@@ -46,6 +46,10 @@ func (n *Node) assemble() error {
 		return err
 	}
 
+	n.proof = &rollback.Proof{
+		Self: n.config.ID, Stamp: n.config.BackupStamp, Peers: n.peers, State: n.state, Manager: n.manager,
+		Logger: n.config.Logger,
+	}
 	orderer, reader := n.assembleOrdering(), n.assembleReads()
 	backups := &archive.Backups{
 		Archive: n.archive, State: n.state, Sending: slots.New(archive.MaxBackups), Work: n.phase.Work,
@@ -63,11 +67,15 @@ func (n *Node) assemble() error {
 		injectCall:     &faultInjector{self: n.config.ID, faults: n.applier.Faults, logger: n.config.Logger},
 	}
 	n.assembleMembership(orderer)
-	n.assembleGate(orderer, backups, &entries.Server{
+	log := &entries.Server{
 		Version: n.config.Version, Log: n.folder.Log, Past: n.applier.Past, State: n.state,
 		Refusals: n.applier.Agreement.Notes, MayAnswer: reader.MayAnswer,
-	})
+	}
+	n.assembleGate(orderer, backups, log)
 	n.assembleReadChecks(reader)
+
+	n.proof.Log, n.proof.FrontEnds = log, n.gate
+	n.proof.Begin()
 
 	*self = managed{
 		Peer: n.calls, backup: n.folder.Marker.Backup, state: n.state, phase: n.phase, raft: n.raft,
@@ -186,6 +194,7 @@ func (n *Node) assembleOrdering() *ordering.Orderer {
 	}
 	n.timekeeper = &ordering.Timekeeper{
 		Raft: n.raft, Clock: n.clock, State: n.state, Before: n.config.Proposing, AwaitFounders: n.founders.Await,
+		Rollback: n.proof,
 	}
 	return &ordering.Orderer{
 		Raft: n.raft, Clock: n.clock, Time: n.timekeeper, Peers: n.peers, State: n.state,
@@ -230,7 +239,7 @@ func (n *Node) assembleHealth() *health.Reporter {
 	reporter := &health.Reporter{
 		Flags: config.flags(), Version: config.Version, Now: config.Now, Folder: n.folder, Phase: n.phase,
 		Raft: n.raft, Shortage: shortage, Endpoint: config.Endpoint, Peers: n.peers, State: n.state,
-		Archive: n.archive, Countdown: n.countdown,
+		Archive: n.archive, Countdown: n.countdown, Rollback: n.proof,
 	}
 	// n.split detects a second cluster that sells the same seats, such as the original of a restored cluster.
 	n.split = &membership.Split{

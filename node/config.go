@@ -37,6 +37,9 @@ type Config struct {
 	// MembersFile is the path of a file in which the node records the members of its cluster. It must be outside
 	// DataDir: if the data is lost, the file stops the node from bootstrapping an empty cluster. Default: none.
 	MembersFile string
+	// BackupStamp is the path of the stamp of the server's backup jobs; see package backupjob. The files beside it show
+	// whether the cluster was rolled back. Default: none.
+	BackupStamp string
 	// Endpoint is the node's socket. Run serves it. The caller closes it after Run has returned.
 	Endpoint *transport.Endpoint
 	Version  string                // of the binary; the node publishes it in the cluster's registry

@@ -57,6 +57,7 @@ type Node struct {
 	judge   *stopwatch.Judge     // times the leader, and deposes it
 	manager *repair.Manager      // judges and replaces nodes
 	guard   *rollback.Guard      // detects data directories that were rolled back
+	proof   *rollback.Proof      // compares the log with the server's backups
 	crashes *bugs.CrashWatch     // nil unless Config.RecordCrashes is set
 	applier *state.Applier       // applies the Raft log to state
 	archive *archive.Archive     // the history and the city logs

@@ -191,6 +191,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(n.judge.Run)
 	background.Go(func() { n.gate.Checker.Run(n.phase.Work) })
 	background.Go(n.guard.Run)
+	background.Go(func() { n.proof.Run(n.phase.Work) })
 	background.Go(func() { n.applier.Committed.Run(n.phase.Ended, n.config.Logger) })
 	// AuditAgain periodically checks the state's digest, invariants and indexes. VoteAgain repeats the node's
 	// last votes while it is convicted, so that its peers can see that it has recovered even if no requests arrive.

@@ -195,7 +195,7 @@ groups:
 
       - alert: DemsServerProblem
         expr: >-
-          dems_frontend_server_problem{code=~"rolled_back|backups_short|mail_failing|mail_paused|sign_in_budget_spent|token_ending|certificate_ending|certificate_expired|cannot_join|version_differs|two_servers|crash_loop|requests_failing|repeated_outages"} == 1
+          dems_frontend_server_problem{code=~"rolled_back|sales_stopped|backups_short|mail_failing|mail_paused|sign_in_budget_spent|token_ending|certificate_ending|certificate_expired|cannot_join|version_differs|two_servers|crash_loop|requests_failing|repeated_outages"} == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}; see demsctl cluster status."

@@ -268,6 +268,9 @@ func statusFields(c *cluster.Codec, status *cluster.NodeStatus) {
 	if feature.Has(c.Protocol, feature.Countdown) {
 		countdownFields(c, &status.Countdown)
 	}
+	if feature.Has(c.Protocol, feature.AcceptedLoss) {
+		c.Flag(&status.HasRollbackProof)
+	}
 }
 
 func countdownFields(c *cluster.Codec, countdown *cluster.Countdown) {

@@ -49,7 +49,7 @@ func (w *serverWatch) bulletin() cluster.Bulletin {
 	// Only a server that is meant to stay takes backups or has a public domain. IsPermanent makes the cluster status
 	// report it if such a front end stops.
 	b := cluster.Bulletin{
-		Problems: slices.Concat(w.rollbackProblems(), w.restart.Problems(), w.backupProblems(), w.backupSpaceProblems(),
+		Problems: slices.Concat(w.restart.Problems(), w.backupProblems(), w.backupSpaceProblems(),
 			w.certificateProblems()),
 		IsPermanent: w.backupStamp != "" || w.domain != "",
 	}
@@ -131,16 +131,6 @@ func (w *serverWatch) logProblems() []cluster.Problem {
 	}
 	return []cluster.Problem{cluster.Problemf(cluster.BackupOverdue, "The continuous backup on its server has not saved "+
 		"and copied the changes since %s; see journalctl -u dems-backup-log there.", safeAt.UTC().Format(time.RFC3339))}
-}
-
-// rollbackProblems reports that a backup job has seen the cluster lose changes.
-func (w *serverWatch) rollbackProblems() []cluster.Problem {
-	if _, found := backupjob.Rollback(w.backupStamp); !found {
-		return nil
-	}
-	return []cluster.Problem{cluster.Problemf(cluster.RolledBack, "The backups on its server have changes that the cluster "+
-		"has lost, so their seats may be sold again. Stop DEMS, and follow docs/operating/rolled-back-server.md. To accept "+
-		"the loss instead, delete %s there.", filepath.Base(w.backupStamp)+backupjob.RollbackSuffix)}
 }
 
 func (w *serverWatch) backupSpaceProblems() []cluster.Problem {

@@ -68,19 +68,6 @@ func TestProblemOfShortBackups(t *testing.T) {
 	wantProblem(t, w, "backups_short")
 }
 
-func TestProblemOfARollback(t *testing.T) {
-	w := &serverWatch{backupStamp: filepath.Join(t.TempDir(), "stamp"), started: time.Now(), certificates: &certificates{}}
-	if err := backupjob.NoteRollback(w.backupStamp, backupjob.Saved{Cluster: cluster.ID{1}, Index: 9}); err != nil {
-		t.Fatal(err)
-	}
-	wantProblem(t, w, "rolled_back")
-
-	if err := os.Remove(w.backupStamp + ".rolled-back"); err != nil { // as the manual says
-		t.Fatal(err)
-	}
-	wantProblem(t, w, "")
-}
-
 func TestProblemsOfCertificates(t *testing.T) {
 	for days, want := range map[int]string{22: "", 20: "certificate_ending", -1: "certificate_expired"} {
 		all := &certificates{logger: slog.New(slog.DiscardHandler), registry: newRegistry()}

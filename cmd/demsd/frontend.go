@@ -105,8 +105,8 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 	set.StringVar(&flags.pidDir, "pid-dir", "",
 		"write the process ID to a file named pid in this directory (default: none)")
 	set.StringVar(&flags.backupStamp, "backup-stamp", "",
-		"file that the hourly backup job touches when it succeeds, so that the front end can report on backups; on "+
-			"failure, the job touches the same path with .failed appended (default: none)")
+		"file that the hourly backup job touches when it succeeds, so that the front end can report on backups, and "+
+			"stop sales after a rollback; on failure, the job touches the same path with .failed appended (default: none)")
 	set.BoolVar(&flags.serving.EnableFaults, "enable-faults", false,
 		"let operators inject faults into nodes through /v1/faults, for drills; the nodes also need this flag")
 	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second,
@@ -306,6 +306,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		ID: flags.id, Address: flags.address(listener), Version: programVersion(), Nodes: flags.contacts(),
 		Dial:   func(address string) frontend.NodeClient { return endpoint.Replica(address) },
 		Logger: logger, Metrics: registry, Revoked: endpoint.Revoke, Bulletin: watch.bulletin, Notes: watch.notes,
+		BackupStamp: flags.backupStamp,
 	}
 	background := append(ports.tasks, certificates.run, watch.restart.Run)
 	if mailer != nil {

@@ -83,6 +83,8 @@ These exit statuses have a special meaning:
 	set.StringVar(&flags.MembersFile, "members-file", "",
 		"record the cluster's members in this file, outside the data directory, so that the node does not bootstrap a "+
 			"second cluster if the directory is lost (default: none)")
+	set.StringVar(&flags.BackupStamp, "backup-stamp", "",
+		"the same file as for this server's front end, so that holds don't expire after a rollback (default: none)")
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "directory with the cluster's certificates")
 	set.StringVar(&flags.cities, "cities", dems.DefaultCities().String(),
 		"cities of a new cluster, which must be the same on every initial node; to add cities later, use demsctl "+

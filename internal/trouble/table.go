@@ -63,6 +63,7 @@ type row struct {
 var table = []row{
 	{cluster.TwoClusters, Immediate, twoClusters},
 	{cluster.RolledBack, Immediate, dataDamaged},
+	{cluster.SalesStopped, Immediate, dataDamaged},
 	{cluster.HistoryLost, Immediate, dataDamaged},
 	{cluster.BrokenState, Immediate, dataDamaged},
 	{cluster.DataDeleted, Immediate, dataDamaged},

@@ -18,9 +18,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+	"unicode"
 
 	"dems"
 	"dems/cluster"
@@ -50,6 +52,9 @@ type Cluster struct {
 	config  Config
 	dir     string
 	Network *faultnet.Network // nil with UDP
+	// Stamps is the directory for the stamps of the backup jobs; see BackupStamp. It applies to the nodes and front ends that
+	// are started after it was set.
+	Stamps  string
 	peers   map[cluster.NodeID]string
 	flags   map[cluster.NodeID]map[cluster.NodeID]string // the peers with which each node is always started
 	sockets map[string]net.PacketConn                    // by the name of their server
@@ -152,6 +157,15 @@ func (c *Cluster) Address(id cluster.NodeID) string { return c.peers[id] }
 // Dir returns a node's data folder.
 func (c *Cluster) Dir(id cluster.NodeID) string { return filepath.Join(c.dir, string(id)) }
 
+// BackupStamp returns the backup stamp of the node or front end name, or "" without Stamps. Those with the same number,
+// such as n1 and fe1, are on one server, and share it.
+func (c *Cluster) BackupStamp(name string) string {
+	if c.Stamps == "" {
+		return ""
+	}
+	return filepath.Join(c.Stamps, "server"+strings.TrimLeftFunc(name, unicode.IsLetter))
+}
+
 func (c *Cluster) listen(address string) net.PacketConn {
 	c.t.Helper()
 	var socket net.PacketConn
@@ -214,6 +228,7 @@ func (c *Cluster) NodeConfig(id cluster.NodeID) node.Config {
 	config.ID = id
 	config.DataDir = c.Dir(id)
 	config.Peers = c.flags[id]
+	config.BackupStamp = c.BackupStamp(string(id))
 	config.Cities = dems.DefaultCities()
 	config.Version, config.Logger = "test", c.logger(string(id))
 	// Short, for the tests of elections. With the race detector on a busy machine, several nodes need virtual time.

@@ -26,7 +26,7 @@ func (c *Cluster) Core(id string) *frontend.Core {
 	core, err := frontend.NewCore(frontend.Config{
 		ID: id, Address: "http://" + id, Version: "test", Nodes: addresses, Logger: c.logger(id),
 		Dial:     func(address string) frontend.NodeClient { return endpoint.Replica(address) },
-		Bulletin: c.config.Bulletin,
+		Bulletin: c.config.Bulletin, BackupStamp: c.BackupStamp(id),
 	})
 	if err != nil {
 		c.t.Fatal(err)

@@ -29,6 +29,11 @@ func (o *Operator) Change(ctx context.Context, change cluster.Change) (cluster.C
 	if err != nil {
 		return cluster.Changed{}, err
 	}
+	if change.Kind == cluster.AcceptLoss {
+		// The leader's time is not enough, because a clock may have been wrong before the rollback, or be wrong since.
+		lost, _ := o.Rollback.Loss()
+		change.Before = lost.At
+	}
 	if change.Level > cluster.MaxLevel {
 		reason := fmt.Sprintf("front end %s runs version %.64q, whose highest level is %d", o.FrontEnd, o.Version,
 			cluster.MaxLevel)

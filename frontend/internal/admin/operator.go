@@ -15,6 +15,7 @@ import (
 	"dems/frontend/internal/writes"
 	"dems/internal/harmless"
 	"dems/internal/program/condition"
+	"dems/internal/stored/backupjob"
 	"dems/internal/wait"
 )
 
@@ -26,8 +27,12 @@ type Operator struct {
 	Targets           Router
 	// Revocations returns the revocations that a majority has.
 	Revocations func(ctx context.Context) ([]cluster.Revocation, error)
-	Workers     *work.Group
-	Logger      *slog.Logger
+	// Rollback is a *backups.Proof.
+	Rollback interface {
+		Loss() (data backupjob.Saved, isProven bool)
+	}
+	Workers *work.Group
+	Logger  *slog.Logger
 }
 
 // Router chooses the node through which the leader is reached; see writes.Targets.

@@ -16,14 +16,20 @@ import (
 	"dems/quorum"
 )
 
-var errOtherEntries = errors.New("its entries differ from those of the other nodes")
+var (
+	errOtherEntries = errors.New("its entries differ from those of the other nodes")
+	errMayBeBehind  = dems.Errorf(dems.Unavailable, "Most nodes lack the requested log entry, and the cluster cannot "+
+		"confirm now whether it was rolled back.")
+)
 
 // LogReader reads applied Raft entries for the continuous backup. One node provides them, and a majority confirms their
-// hash. It proposes nothing, so it needs no leader.
+// hash. It needs a leader only to confirm a rollback.
 type LogReader struct {
 	Members interface{ View() *members.View }
 	Workers *work.Group
 	Sources *hedge.Sources
+	// LatestIndex returns the index of a new entry that a majority has executed; see reads.Reader.LatestIndex.
+	LatestIndex func(ctx context.Context) (uint64, error)
 	// WrongRead is called for a node that has provided other entries than the majority; see judge.Judge.WrongRead.
 	WrongRead func(voter cluster.Incarnation, read cluster.Read, evidence quorum.Evidence)
 
@@ -47,9 +53,8 @@ func (l *LogReader) ReadLog(ctx context.Context, after uint64) (*logfile.Confirm
 			"The continuous backup needs feature level 2. Run demsctl cluster upgrade --yes.")
 	}
 
-	extents := newSurvey(view)
-	l.ask(ctx, extents, view.Voters, cluster.EntriesRequest{After: after}, func() certainty { return extents.ofExtent(after) })
-	if err := extents.checkMajority(); err != nil {
+	extents, err := l.confirmedExtents(ctx, view, after)
+	if err != nil {
 		return nil, err
 	}
 
@@ -61,6 +66,41 @@ func (l *LogReader) ReadLog(ctx context.Context, after uint64) (*logfile.Confirm
 	confirmed.Asked = len(view.Voters)
 	_, confirmed.Newest = extents.extent()
 	return confirmed, nil
+}
+
+// surveyExtents asks the voters which entries they have, and for the hash of the one at after.
+func (l *LogReader) surveyExtents(ctx context.Context, view *members.View, after uint64) (*survey, error) {
+	extents := newSurvey(view)
+	l.ask(ctx, extents, view.Voters, cluster.EntriesRequest{After: after}, func() certainty { return extents.ofExtent(after) })
+	return extents, extents.checkMajority()
+}
+
+// confirmedExtents is like surveyExtents, but its majority is behind after only if the cluster was rolled back. That stops
+// sales, and a liar and a lagging node together are a majority of three. So it also has a new entry appended, which gets
+// an index up to after only if that index is free again.
+func (l *LogReader) confirmedExtents(ctx context.Context, view *members.View, after uint64) (*survey, error) {
+	extents, err := l.surveyExtents(ctx, view, after)
+	if err != nil || !extents.isBehind(after) {
+		return extents, err
+	}
+	if !view.HasFloor() { // the index would be only the leader's claim
+		return nil, errMayBeBehind
+	}
+
+	latest, err := l.LatestIndex(ctx)
+	switch {
+	case err != nil:
+		return nil, errMayBeBehind
+	case latest <= after:
+		return extents, nil
+	}
+
+	// The log has an entry at after by now. Its hash shows whether it is the one that the caller knows.
+	extents, err = l.surveyExtents(ctx, view, after)
+	if err == nil && extents.isBehind(after) {
+		err = dems.Errorf(dems.Unavailable, "Too few nodes have caught up with the log.")
+	}
+	return extents, err
 }
 
 // continueAt decides from extents, the voters' reports of the entries that they have, what follows the index after.
@@ -80,10 +120,9 @@ func (l *LogReader) continueAt(ctx context.Context, view *members.View, extents 
 
 	// Only a majority can say that nothing is new. Otherwise one lying node could hide entries while another is down.
 	// Such a node can still cause a gap, by refusing to confirm them, but the reader notices that.
-	behind := extents.count(func(reply *logfile.Reply) bool { return reply.Applied < after })
 	notAhead := extents.count(func(reply *logfile.Reply) bool { return reply.Applied <= after })
 	switch {
-	case behind >= extents.majority:
+	case extents.isBehind(after):
 		return nothingAfter(newest), nil
 	case notAhead >= extents.majority:
 		return nothingAfter(after), nil

@@ -78,12 +78,19 @@ func readerOf(t *testing.T, nodes ...logNode) *LogReader {
 		voters.view.Voters = append(voters.view.Voters, members.NewNode(fmt.Sprint(i), n))
 	}
 
+	voters.view.Configuration.Topology.Level = cluster.MaxLevel
+	var newest uint64
+	for _, n := range nodes {
+		newest = max(newest, n.applied)
+	}
+
 	workers := work.NewGroup()
 	workers.Open()
 	t.Cleanup(workers.Stop)
 	return &LogReader{
 		Members: voters, Workers: workers, Sources: &hedge.Sources{Workers: workers, Judge: noLinger{}},
-		WrongRead: func(cluster.Incarnation, cluster.Read, quorum.Evidence) {},
+		WrongRead:   func(cluster.Incarnation, cluster.Read, quorum.Evidence) {},
+		LatestIndex: func(context.Context) (uint64, error) { return newest + 1, nil },
 	}
 }
 
@@ -167,7 +174,9 @@ func TestLogReader(t *testing.T) {
 			after: 10,
 			last:  20,
 		},
-		"invented rollback": {nodes: []logNode{hider, correct, correct}, asked: 20, after: 20, last: 20},
+		// The liar and the lagging node are a majority, but a new entry gets the index 21.
+		"invented rollback, one lagging": {nodes: []logNode{hider, {applied: 12}, correct}, asked: 20, code: dems.Unavailable},
+		"invented rollback":              {nodes: []logNode{hider, correct, correct}, asked: 20, after: 20, last: 20},
 		"wrong state digest": {
 			nodes: []logNode{liar(func(r *logfile.Reply) { r.State[0]++ }), correct, correct},
 			asked: 10,

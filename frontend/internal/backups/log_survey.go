@@ -67,8 +67,7 @@ func (s *survey) ofExtent(after uint64) certainty {
 		return after == 0 || reply.Compacted <= after && after <= reply.Applied
 	}
 	if s.count(continues) < s.majority {
-		if s.count(func(reply *logfile.Reply) bool { return reply.Compacted > after }) >= s.majority ||
-			s.count(func(reply *logfile.Reply) bool { return reply.Applied < after }) >= s.majority {
+		if s.count(func(reply *logfile.Reply) bool { return reply.Compacted > after }) >= s.majority || s.isBehind(after) {
 			return usable // the log has a gap there, or was rolled back
 		}
 		return uncertain
@@ -115,6 +114,11 @@ func (s *survey) count(matches func(*logfile.Reply) bool) (count int) {
 		}
 	}
 	return count
+}
+
+// isBehind reports whether a majority says that it has not applied the entry at index.
+func (s *survey) isBehind(index uint64) bool {
+	return s.count(func(reply *logfile.Reply) bool { return reply.Applied < index }) >= s.majority
 }
 
 // extent returns the lowest index after which a majority still has the entries, and the highest that a majority has

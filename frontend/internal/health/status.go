@@ -18,6 +18,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
 	"dems/internal/program/condition"
+	"dems/internal/stored/backupjob"
 	"dems/internal/trouble"
 	"dems/quorum"
 )
@@ -27,6 +28,10 @@ import (
 type Checker struct {
 	Members *members.Tracker
 	Writes  Prober
+	// Rollback is a *backups.Proof.
+	Rollback interface {
+		Loss() (data backupjob.Saved, isProven bool)
+	}
 	// Outdated returns why the nodes are too old for this front end or below the floor, or nil.
 	Outdated func() *dems.Error
 	// StrikesOf returns how many wrong answers in a row an incarnation of a node has given.
@@ -50,12 +55,12 @@ type Checker struct {
 
 	observer atomic.Pointer[func(canWrite bool) []cluster.Problem] // see Observe
 
-	heard           atomic.Pointer[[]cluster.Bulletin] // the bulletins of the other front ends
-	probe           atomic.Pointer[probe]              // the probe in progress, or nil
-	hasProbeFailed  atomic.Bool                        // the last finished probe has failed
-	hasSeenRollback atomic.Bool                        // see NoteRollback
-	restarts        restarts
-	probeFails      condition.Condition // limits the log lines about failed probes
+	heard          atomic.Pointer[[]cluster.Bulletin] // the bulletins of the other front ends
+	probe          atomic.Pointer[probe]              // the probe in progress, or nil
+	hasProbeFailed atomic.Bool                        // the last finished probe has failed
+	seenRollback   atomic.Pointer[time.Time]          // the cluster's LossAccepted at the last NoteRollback, or nil
+	restarts       restarts
+	probeFails     condition.Condition // limits the log lines about failed probes
 }
 
 // Prober knows whether the writes of this front end succeed. writes.Proposer implements it, and documents the methods.

@@ -233,6 +233,9 @@ func (m *Tracker) updateViewLocked() {
 	leader, term := next.Configuration.Leader(peers, time.Now())
 	next.Leader = next.Find(leader)
 	next.Term = term
+	if next.Leader != current.Leader || next.Term != current.Term {
+		next.LeaderChanges++
+	}
 	next.Short = next.Configuration.Short(peers)
 	m.noteLapsesLocked(next, peers)
 	m.logViewLocked(next)

@@ -111,6 +111,7 @@ type View struct {
 	Incarnations  quorum.Voters        // the ID and current incarnation of each voter; only their results count
 	Leader        *Node                // nil: unknown
 	Term          uint64               // the leader's Raft term
+	LeaderChanges uint64               // how often Leader or Term has changed, which includes every restart of the cluster
 	Short         string               // what a majority is nearly out of: "disk", "memory", cluster.LogDisk or ""
 	Replaced      chan struct{}        // closed when another view replaces this one
 }

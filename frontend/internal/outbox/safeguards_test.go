@@ -133,6 +133,20 @@ func (c *rejectingFeed) Changes(ctx context.Context, query frontend.ChangesQuery
 	return c.worldCluster.Changes(ctx, query)
 }
 
+func TestProofOfARollbackStopsTheMail(t *testing.T) {
+	inWorld(t, func(w *world) {
+		f := w.start("fe1")
+		w.expectNoMail(promptly)
+
+		f.isRolledBack.Store(true)
+		w.do(book("ann", "Gala", 1))
+		w.expectNoMail(time.Minute)
+
+		f.isRolledBack.Store(false)
+		w.expect(2*time.Second+promptly, annsTicket)
+	})
+}
+
 func TestRollbackDoesNotRepeatOldMessages(t *testing.T) {
 	inWorld(t, func(w *world) {
 		feed := &rejectingFeed{worldCluster: w.cluster}

@@ -87,6 +87,14 @@ func (s *sender) round(ctx context.Context) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 
+	// After a rollback, the outbox has messages that were sent long ago, and offers of seats that have been sold.
+	if s.outbox.Cluster.Standing().IsStopped {
+		s.isActive = false
+		s.feedError = nil
+		s.deliveries.cancel()
+		return standbyInterval, nil
+	}
+
 	t, err := s.outbox.read(ctx, recordsPerLane)
 	if err != nil {
 		return 0, err

@@ -233,6 +233,7 @@ type link struct {
 	w                           *world
 	id                          string
 	cannotWrite, losesResponses atomic.Bool
+	isRolledBack                atomic.Bool // its server has proof of a rollback
 	afterWrite                  atomic.Pointer[func(dems.Op)]
 	reads                       atomic.Int32
 }
@@ -240,6 +241,12 @@ type link struct {
 func (l *link) ReadUnlogged(ctx context.Context, command dems.Command) (dems.Result, error) {
 	l.reads.Add(1)
 	return l.Cluster.ReadUnlogged(ctx, command)
+}
+
+func (l *link) Standing() frontend.Standing {
+	standing := l.Cluster.Standing()
+	standing.IsStopped = l.isRolledBack.Load()
+	return standing
 }
 
 func (l *link) Do(ctx context.Context, command dems.Command) (frontend.Reply, error) {

@@ -35,6 +35,9 @@ type Proposer struct {
 	self         cluster.Registration // openSession fills in Session and Time
 	acknowledged *members.Acknowledged
 
+	// Rollback stops sales while there is proof that the cluster was rolled back. It must be set before Run.
+	Rollback Rollback
+
 	workers   *work.Group
 	suspector *suspector
 	escalator escalator

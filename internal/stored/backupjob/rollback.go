@@ -12,8 +12,8 @@ import (
 const (
 	// savedSuffix names the file that identifies the newest entry in the log archive.
 	savedSuffix = ".saved"
-	// RollbackSuffix names the file that identifies saved data which the cluster has lost.
-	RollbackSuffix = ".rolled-back"
+	// rollbackSuffix names the file that identifies saved data which the cluster has lost.
+	rollbackSuffix = ".rolled-back"
 )
 
 // Saved identifies a log entry or a backup that a job has saved.
@@ -24,6 +24,28 @@ type Saved struct {
 	// At is when the data was written or saved, and never when its loss was noticed. An operator accepts the loss of
 	// everything up to some time, and that loss must not stop sales if it is noticed again.
 	At time.Time `json:"at"`
+}
+
+// Concerns reports whether the loss of s would matter to the cluster that has topology. It doesn't if s is from another
+// cluster, such as the one before a restore, or if an operator has accepted the loss.
+func (s Saved) Concerns(topology *cluster.Topology) bool {
+	return topology.HasID() && s.Cluster == topology.Cluster && !s.IsAccepted(topology)
+}
+
+// IsAccepted reports whether an operator has accepted the loss of data that is as old as s.
+func (s Saved) IsAccepted(topology *cluster.Topology) bool {
+	return !topology.LossAccepted.IsZero() && !s.At.Truncate(time.Millisecond).After(topology.LossAccepted)
+}
+
+// Equal reports whether s and other identify the same data.
+func (s Saved) Equal(other Saved) bool {
+	return s.Cluster == other.Cluster && s.Index == other.Index && s.Hash == other.Hash
+}
+
+// Contradicts reports whether hash, that of the cluster's entry at s.Index, is another entry's. A zero hash is unknown.
+func (s Saved) Contradicts(hash cluster.Digest) bool {
+	var unknown cluster.Digest
+	return s.Hash != unknown && hash != unknown && hash != s.Hash
 }
 
 // SetSaved records the newest entry in the log archive. Nodes and front ends cannot read the archive, and compare the
@@ -54,7 +76,7 @@ func NoteRollback(stamp string, lost Saved) error {
 	if known, _ := Rollback(stamp); known.Index != 0 && known.Cluster == lost.Cluster && !lost.At.After(known.At) {
 		return nil
 	}
-	return writeSaved(stamp+RollbackSuffix, lost)
+	return writeSaved(stamp+rollbackSuffix, lost)
 }
 
 // Rollback returns the record of a rollback, and reports whether there is one. If the record doesn't say what was lost,
@@ -63,7 +85,7 @@ func Rollback(stamp string) (lost Saved, found bool) {
 	if stamp == "" {
 		return Saved{}, false
 	}
-	return readSaved(stamp + RollbackSuffix)
+	return readSaved(stamp + rollbackSuffix)
 }
 
 // ClearRollback deletes the record of a rollback if it is about another cluster than current. A restore changes the
@@ -72,7 +94,7 @@ func ClearRollback(stamp string, current cluster.ID) error {
 	if lost, found := Rollback(stamp); !found || current.IsZero() || lost.Cluster == current {
 		return nil
 	}
-	return os.Remove(stamp + RollbackSuffix)
+	return os.Remove(stamp + rollbackSuffix)
 }
 
 func writeSaved(path string, saved Saved) error {

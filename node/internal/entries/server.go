@@ -59,6 +59,21 @@ func (s *Server) Entries(ctx context.Context, request cluster.EntriesRequest) (l
 	return reply, nil
 }
 
+// HashAt returns the hash of the entry at index, or zero if the log doesn't have it.
+func (s *Server) HashAt(index uint64) cluster.Digest {
+	entry, err := s.read(index)
+	if err != nil {
+		return cluster.Digest{}
+	}
+	return entry.Hash()
+}
+
+// End returns the index of the newest entry that the node has, in its log or in its state.
+func (s *Server) End() uint64 {
+	last, _ := s.Log.LastIndex() // a log that cannot be read stops the node
+	return max(last, s.State.Applied())
+}
+
 // fill adds the entries up to last to r, as far as they fit and the log has them.
 func (s *Server) fill(r *logfile.Range, last uint64) error {
 	for r.Last < last && len(r.Encoded) < logfile.ReplyBytes {

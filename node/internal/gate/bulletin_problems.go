@@ -77,3 +77,14 @@ func (b *board) problems(ownKeys string) (problems []cluster.Problem) {
 	}
 	return problems
 }
+
+// HasStoppedFrontEnd reports whether a running front end has stopped sales, because it has proof of a rollback.
+func (g *Gate) HasStoppedFrontEnd() bool {
+	g.board.mu.Lock()
+	defer g.board.mu.Unlock()
+
+	isStopped := func(p cluster.Problem) bool { return p.Code == cluster.SalesStopped }
+	return slices.ContainsFunc(g.board.posted, func(p posted) bool {
+		return time.Since(p.at) <= silenceThreshold && slices.ContainsFunc(p.Problems, isStopped)
+	})
+}

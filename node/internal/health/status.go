@@ -27,6 +27,7 @@ type Reporter struct {
 	Endpoint *transport.Endpoint
 
 	Countdown interface{ Report() cluster.Countdown }
+	Rollback  interface{ IsHeld() bool }
 
 	Peers interface{ Topology() cluster.Topology }
 	State interface {
@@ -53,7 +54,7 @@ func (r *Reporter) Status(context.Context) (cluster.NodeStatus, error) {
 		Version: r.Version, Fresh: r.KnowsNothing(), Ready: r.Phase.Ready.Load(), Leader: member.Leader(),
 		Term: member.Term(), Backup: r.Folder.Marker.Backup, Short: r.Shortage.Last(), Time: r.Now(),
 		MaxLevel: cluster.MaxLevel, Topology: r.Peers.Topology(), Older: r.Endpoint.OlderFrontEnds(),
-		Countdown: r.Countdown.Report(),
+		Countdown: r.Countdown.Report(), HasRollbackProof: r.Rollback.IsHeld(),
 	}
 	if status.Fresh {
 		status.Founders = r.Flags.Founders()

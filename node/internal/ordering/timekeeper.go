@@ -38,6 +38,9 @@ type Timekeeper struct {
 		NextDue() (due time.Time, found bool)
 		IsOutdated(now cluster.Time) bool
 	}
+	// Rollback stops the time while the cluster is known to have lost changes; see rollback.Proof.
+	Rollback interface{ StopsTime() bool }
+
 	Before func(ctx context.Context, entry []byte) error // see node.Hooks.Proposing; may be nil
 	// AwaitFounders is the same as Orderer.AwaitFounders.
 	AwaitFounders func(context.Context, cluster.EntryKind) error
@@ -67,7 +70,11 @@ func (k *Timekeeper) propose(
 	var err error
 	switch decoded.Kind {
 	case cluster.BatchEntry:
-		entry, err = k.stamp(ctx, member, entry, needs)
+		if k.isTimeStoppedFor(&decoded.Batch) {
+			err = k.requireLevel(ctx, member, "batch", needs)
+		} else {
+			entry, err = k.stamp(ctx, member, entry, needs)
+		}
 	case cluster.RevocationEntry:
 		err = k.requireLevel(ctx, member, "revocation", decoded.Revocation.Needs())
 	}
@@ -86,6 +93,12 @@ func (k *Timekeeper) propose(
 		return nil, err
 	}
 	return applied.(*state.Response), nil // the type that state.Applier returns to Raft
+}
+
+// isTimeStoppedFor reports whether batch gets no stamp because of a rollback. Even the stamp of a check-in could open an
+// event's sales, which books seats for its waiting list. A sale is from a front end without proof, and needs the right time.
+func (k *Timekeeper) isTimeStoppedFor(batch *cluster.Batch) bool {
+	return cluster.ContinuingAfterRollback(batch.Commands) == len(batch.Commands) && k.Rollback.StopsTime()
 }
 
 // append passes entry, which is complete, to Raft.
@@ -210,6 +223,9 @@ func (k *Timekeeper) proposeTimeIfDue(ctx context.Context, member *election.Memb
 	// An expiry can issue tickets to waiting customers. It has to follow the raise, which brings today's rules, and makes
 	// a restored cluster skip the ticket numbers that the previous one may have issued.
 	if k.AwaitFounders(ctx, cluster.TimeEntry) != nil || k.settle(ctx, member) != nil {
+		return duePeriod
+	}
+	if k.Rollback.StopsTime() { // only now are the voters known to be up to date
 		return duePeriod
 	}
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: now})

@@ -11,5 +11,7 @@
 // If the node's own Raft log was rolled back, Guard lets it vote in an election only for a candidate that has the lost
 // entries.
 //
-// The package deletes no data, and decides no replacement. Its caller runs Committed.Run and Guard.Run.
+// If no node has the lost entries, only the backups do. Proof compares the log with those of the node's server.
+//
+// The package deletes no data, and decides no replacement. Its caller runs Committed.Run, Guard.Run and Proof.Run.
 package rollback
