@@ -18,6 +18,12 @@ type Upgraded struct {
 	Level   cluster.Level `json:"level"`
 }
 
+// LossAccepted is the result of AcceptLoss.
+type LossAccepted struct {
+	Reply
+	Outcome string `json:"outcome"` // always "accepted"
+}
+
 // NodeChange is the result of PutNode and RemoveNode.
 type NodeChange struct {
 	Reply
@@ -61,6 +67,13 @@ func (c *Client) UpgradeCluster(ctx context.Context) (*Upgraded, error) {
 func (c *Client) UpgradeClusterTo(ctx context.Context, level cluster.Level) (*Upgraded, error) {
 	path := fmt.Sprintf("/v1/cluster/upgrade?to=%d", level)
 	return fetch[Upgraded](ctx, c, &request{method: http.MethodPost, path: path})
+}
+
+// AcceptLoss gives up the changes that the cluster has lost in a rollback, and resumes sales and email on every server.
+// The lost tickets stay invalid, and their numbers are skipped. It requires the operator role, and is safe to retry. Below
+// feature level 11, it fails with UpgradeRequired.
+func (c *Client) AcceptLoss(ctx context.Context) (*LossAccepted, error) {
+	return fetch[LossAccepted](ctx, c, &request{method: http.MethodPost, path: "/v1/cluster/accept-loss"})
 }
 
 // PutNode adds a node at address (HOST:PORT), or changes an existing node's address. It returns as soon as the change

@@ -59,7 +59,7 @@ take over, so check "demsctl cluster status" before you run the command again.`,
 		},
 	}, clusterReplaceCommand(p))
 	command.AddCommand(clusterUpgradeCommand(p), clusterAddCommand(p), clusterMoveCommand(p),
-		clusterRemoveCommand(p))
+		clusterRemoveCommand(p), clusterAcceptLossCommand(p))
 	return command
 }
 

@@ -37,6 +37,14 @@ func (a *administration) upgrade(ctx context.Context, x *exchange) error {
 	}{"upgraded", level}, err)
 }
 
+// acceptLoss gives up the changes that a rollback has lost, so that sales continue.
+func (a *administration) acceptLoss(ctx context.Context, x *exchange) error {
+	_, err := a.change(ctx, x, cluster.Change{Kind: cluster.AcceptLoss})
+	return x.answer(struct {
+		Outcome string `json:"outcome"`
+	}{"accepted"}, err)
+}
+
 // putNode adds a node or changes its address. It responds without waiting for a new node to join.
 func (a *administration) putNode(ctx context.Context, x *exchange) error {
 	id, address := x.node(), input.Trim(x.body.(*nodeBody).Address)

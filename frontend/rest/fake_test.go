@@ -482,6 +482,7 @@ var validCalls = withExamples(map[string]call{
 	"getCluster":         {method: "GET", target: "/v1/cluster"},
 	"transferLeadership": {method: "POST", target: "/v1/cluster/leader", body: `{"to":"n2"}`},
 	"replaceNode":        {method: "POST", target: "/v1/cluster/nodes/n2/replace"},
+	"acceptLoss":         {method: "POST", target: "/v1/cluster/accept-loss"},
 	"upgradeCluster":     {method: "POST", target: "/v1/cluster/upgrade"},
 	"putNode":            {method: "PUT", target: "/v1/cluster/nodes/n2", body: `{"address":"n2.example:7000"}`},
 	"removeNode":         {method: "DELETE", target: "/v1/cluster/nodes/n2"},

@@ -84,6 +84,7 @@ var roleTable = map[string]string{
 	"startMail":          "operator",
 	"stopMail":           "operator",
 	"testMail":           "operator",
+	"acceptLoss":         "operator",
 	"upgradeCluster":     "operator",
 	"putNode":            "operator",
 	"removeNode":         "operator",

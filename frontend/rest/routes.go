@@ -110,6 +110,7 @@ func (h *Handler) otherRoutes() []route {
 			serve: h.admin.replace},
 		{method: http.MethodPost, path: "/v1/cluster/upgrade", may: operators, audited: true,
 			parameters: []string{"to"}, serve: h.admin.upgrade},
+		{method: http.MethodPost, path: "/v1/cluster/accept-loss", may: operators, audited: true, serve: h.admin.acceptLoss},
 		{method: http.MethodPut, path: "/v1/cluster/nodes/{id}", may: operators, audited: true, body: bodyOf[nodeBody],
 			serve: h.admin.putNode},
 		{method: http.MethodDelete, path: "/v1/cluster/nodes/{id}", may: operators, audited: true,
