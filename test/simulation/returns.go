@@ -41,6 +41,10 @@ func (s *simulation) returnFolders(ctx context.Context, random *rand.Rand) error
 		return err
 	}
 
+	if len(returning) < majority {
+		s.savedLog.saveNewest(ctx) // the returning nodes lack that entry
+	}
+
 	isCutOff := len(returning) >= majority && random.IntN(3) == 0
 	if err := s.putDisksBack(random, returning, isCutOff); err != nil {
 		return err

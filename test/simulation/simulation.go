@@ -91,6 +91,7 @@ type simulation struct {
 	history   *history
 	frontEnds []*frontend.Core
 	hostile   *hostile
+	savedLog  *savedLog // nil in most runs
 	leaders   *leaders
 	verifier  *access.Verifier
 	token     string // of an operator
@@ -129,7 +130,7 @@ func Run(t *testing.T, options Options) Outcome {
 		err = errors.Join(s.history.check(), err) // the first explains the second
 
 		outcome = Outcome{Recovery: recovery, Answers: len(s.history.answers), Trace: trace.String()}
-		outcome.Err = errors.Join(err, s.checkNoRollback(outcome.Trace), s.history.checkCodes(outcome.Trace))
+		outcome.Err = errors.Join(err, s.checkNoRollback(outcome.Trace), checkNoStop(outcome.Trace), s.history.checkCodes(outcome.Trace))
 		for _, id := range s.running() {
 			s.stop(id, true)
 		}
@@ -153,6 +154,9 @@ func newSimulation(t *testing.T, options Options, handler slog.Handler) *simulat
 		config.Bulletin = func() cluster.Bulletin { return cluster.Bulletin{} }
 	}
 	s.Cluster = testcluster.New(t, config)
+	if options.Seed%3 == 0 && options.Wrong == 0 { // a wrong majority could prove anything
+		s.Stamps = t.TempDir()
+	}
 	s.verifier, s.token = tokens(t)
 	s.hostile = newHostile(s)
 	t.Cleanup(s.hostile.close)
@@ -219,6 +223,9 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 		return 0, fmt.Errorf("the cluster does not start: %w", err)
 	}
 	s.spread()
+	s.savedLog = s.newSavedLog()
+	stopSaving := s.savedLog.follow(ctx)
+	defer stopSaving()
 	stopClients := s.startClients(ctx)
 	office := s.openOffice(ctx)
 	defer office.close()
@@ -267,6 +274,7 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 	if err := s.playLeaders(ctx); err != nil {
 		return 0, err
 	}
+	stopSaving() // a mishap may lose what comes next
 	return recovery, s.playMishap(ctx)
 }
 
