@@ -49,6 +49,19 @@ func TestExampleInBackupConfIsTheRecipe(t *testing.T) {
 	}
 }
 
+// stepsOf returns the blocks of page that are marked as tested by t. There must be want of them.
+func stepsOf(t *testing.T, page string, want int) (steps []string) {
+	for _, b := range readPage(t, page).Blocks {
+		if b.Value == t.Name() {
+			steps = append(steps, strings.Join(b.Lines, "\n"))
+		}
+	}
+	if len(steps) != want {
+		t.Fatalf("the page has %d steps for this test, want %d", len(steps), want)
+	}
+	return steps
+}
+
 func TestRepairOfCopies(t *testing.T) {
 	t.Parallel()
 	const damage = `source "$CHECKOUT/test/manual/testdata/vault.sh" 127.0.0.1:8443 127.0.0.1:8080 127.0.0.1:7000
@@ -69,15 +82,7 @@ rm "$vault/${logs[3]}"
 copy_again
 diff --recursive intact "$vault"
 `
-	var steps []string
-	for _, b := range readPage(t, "docs/operating/backup-and-recovery.md").Blocks {
-		if b.Value == t.Name() {
-			steps = append(steps, strings.Join(b.Lines, "\n"))
-		}
-	}
-	if len(steps) != 2 {
-		t.Fatalf("the page has %d steps for this test, want 2", len(steps))
-	}
+	steps := stepsOf(t, "docs/operating/backup-and-recovery.md", 2)
 
 	functions := "copy_again() {\n" + steps[0] + "\n}\nlist_differences() {\n" + steps[1] + "\n}\n"
 	harness.MustSucceed(t, newShell(t).Run(damage+functions+"copy_again"+check))
@@ -105,9 +110,23 @@ diff /dev/null <(find mnt -type l)`
 	harness.MustSucceed(t, newShell(t).Run(before+scriptOf(t, page)+after))
 }
 
-// The backups survive this rollback, so they raise the alarm. The page's last hidden step expects it to have cleared.
-func TestRolledBackDataDirectoryRaisesTheAlarm(t *testing.T) {
+// rollBackTheData makes rolled-back.sh put back only the data directory. The backups survive, so DEMS stops sales.
+const rollBackTheData = "rolled_back=var/lib/dems\n"
+
+func TestRecoveryOfAStoppedServer(t *testing.T) {
 	t.Parallel()
-	page := strings.Replace(read(t, rolledBackPage), "127.0.0.1:7000 -->", "127.0.0.1:7000; eventually has_alarm -->", 1)
-	harness.MustSucceed(t, newShell(t).Run("rolled_back=var/lib/dems\n"+scriptOf(t, page)))
+	harness.MustSucceed(t, newShell(t).Run(rollBackTheData+scriptOf(t, read(t, rolledBackPage))))
+}
+
+func TestAcceptingTheLoss(t *testing.T) {
+	t.Parallel()
+	const before = `source "$CHECKOUT/test/manual/testdata/rolled-back.sh" 127.0.0.1:8443 127.0.0.1:8080 127.0.0.1:7000
+`
+	const after = `
+sell next
+grep --word-regexp -E '[0-9]{7,9}' "$SCRATCH/ticket-next" # its number is above a million
+if has_alarm; then false; fi`
+
+	steps := stepsOf(t, rolledBackPage, 1)
+	harness.MustSucceed(t, newShell(t).Run(rollBackTheData+before+steps[0]+after))
 }

@@ -1,6 +1,6 @@
 # The setting and the checks for docs/operating/rolled-back-server.md. The arguments are those of server.sh.
 # If they are set, rolled_back is the directory that is rolled back in place of the whole disk, and stays_stopped keeps
-# DEMS from starting afterwards.
+# DEMS from starting afterwards. Without rolled_back, the copies are out of reach, so DEMS sells a seat after the rollback.
 
 source "$CHECKOUT/test/manual/testdata/vault.sh" "$@"
 
@@ -18,7 +18,7 @@ expect_sales_are_back() {
 	diff <(echo "$sales_before") <(as_maria export bookings | sort)
 	grep -oE '[A-Z0-9]{26}' "$SCRATCH/ticket-lost2" | prints ADMIT demsctl --user BRSD:front check-in play/BRS:fair
 	if has_alarm; then return 1; fi
-	[[ -v stays_stopped ]] || grep --recursive BRSC:stray "$SCRATCH"/var/lib/dems.before-*/logs
+	[[ -v stays_stopped || -v rolled_back ]] || grep --recursive BRSC:stray "$SCRATCH"/var/lib/dems.before-*/logs
 }
 
 disk=$SCRATCH/${rolled_back:-var}
@@ -33,7 +33,14 @@ sales_before=$(as_maria export bookings | sort)
 systemctl stop dems-frontend dems-node
 rm -r "$disk"
 mv "$SCRATCH/disk-snapshot" "$disk"
-if [[ ! -v stays_stopped ]]; then
+if [[ -v rolled_back ]]; then
+	systemctl start dems-node dems-frontend
+	eventually has_alarm
+	if as_maria --timeout 2s order put seat play/BRS:fair --customer BRSC:stray; then false; fi
+	grep -oE '[A-Z0-9]{26}' "$SCRATCH/ticket-early" | prints ADMIT demsctl --user BRSD:front check-in play/BRS:fair
+	follow test -e "$SCRATCH/var/lib/dems-backup/succeeded.rolled-back"
+	systemctl start dems-backup
+elif [[ ! -v stays_stopped ]]; then
 	start_dems
 	sell stray
 	systemctl start dems-backup
