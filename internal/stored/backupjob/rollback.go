@@ -1,7 +1,7 @@
 package backupjob
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"os"
 	"time"
 
