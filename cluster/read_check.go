@@ -61,6 +61,10 @@ type EntriesRequest struct {
 	OnlyHash    bool // the reply omits the entries
 }
 
+// IsComparison reports whether r asks only which entries the node has, and for the hash of the one at After, for a caller
+// that will not fetch any. That needs no token, so that a front end can compare the log with its server's backups.
+func (r EntriesRequest) IsComparison() bool { return r.Last == 0 && r.OnlyHash }
+
 // EntriesRequestFields encodes or decodes a request.
 func EntriesRequestFields(c *Codec, r *EntriesRequest) {
 	c.Uints(&r.After, &r.Last)

@@ -53,7 +53,7 @@ func (l *LogReader) ReadLog(ctx context.Context, after uint64) (*logfile.Confirm
 			"The continuous backup needs feature level 2. Run demsctl cluster upgrade --yes.")
 	}
 
-	extents, err := l.confirmedExtents(ctx, view, after)
+	extents, err := l.confirmedExtents(ctx, view, cluster.EntriesRequest{After: after})
 	if err != nil {
 		return nil, err
 	}
@@ -68,18 +68,19 @@ func (l *LogReader) ReadLog(ctx context.Context, after uint64) (*logfile.Confirm
 	return confirmed, nil
 }
 
-// surveyExtents asks the voters which entries they have, and for the hash of the one at after.
-func (l *LogReader) surveyExtents(ctx context.Context, view *members.View, after uint64) (*survey, error) {
+// surveyExtents asks the voters which entries they have, and for the hash of the one at request.After.
+func (l *LogReader) surveyExtents(ctx context.Context, view *members.View, request cluster.EntriesRequest) (*survey, error) {
 	extents := newSurvey(view)
-	l.ask(ctx, extents, view.Voters, cluster.EntriesRequest{After: after}, func() certainty { return extents.ofExtent(after) })
+	l.ask(ctx, extents, view.Voters, request, func() certainty { return extents.ofExtent(request.After) })
 	return extents, extents.checkMajority()
 }
 
-// confirmedExtents is like surveyExtents, but its majority is behind after only if the cluster was rolled back. That stops
+// confirmedExtents is like surveyExtents, but its majority lacks the entry only if the cluster was rolled back. That stops
 // sales, and a liar and a lagging node together are a majority of three. So it also has a new entry appended, which gets
-// an index up to after only if that index is free again.
-func (l *LogReader) confirmedExtents(ctx context.Context, view *members.View, after uint64) (*survey, error) {
-	extents, err := l.surveyExtents(ctx, view, after)
+// an index up to request.After only if that index is free again.
+func (l *LogReader) confirmedExtents(ctx context.Context, view *members.View, request cluster.EntriesRequest) (*survey, error) {
+	after := request.After
+	extents, err := l.surveyExtents(ctx, view, request)
 	if err != nil || !extents.isBehind(after) {
 		return extents, err
 	}
@@ -96,7 +97,7 @@ func (l *LogReader) confirmedExtents(ctx context.Context, view *members.View, af
 	}
 
 	// The log has an entry at after by now. Its hash shows whether it is the one that the caller knows.
-	extents, err = l.surveyExtents(ctx, view, after)
+	extents, err = l.surveyExtents(ctx, view, request)
 	if err == nil && extents.isBehind(after) {
 		err = dems.Errorf(dems.Unavailable, "Too few nodes have caught up with the log.")
 	}

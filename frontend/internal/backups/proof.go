@@ -69,7 +69,7 @@ func (p *Proof) Compare(ctx context.Context) {
 	view, newest := p.Log.Members.View(), p.readFiles()
 	found := present
 	if newest.Concerns(&view.Configuration.Topology) && view.HasVoters() {
-		extents, err := p.Log.surveyExtents(ctx, view, newest.Index)
+		extents, err := p.Log.surveyExtents(ctx, view, comparisonWith(newest))
 		found = findingOf(extents, err, newest, suspected)
 	}
 
@@ -79,6 +79,10 @@ func (p *Proof) Compare(ctx context.Context) {
 	if p.finding != lost || !p.newest.Equal(newest) {
 		p.newest, p.finding = newest, found
 	}
+}
+
+func comparisonWith(newest backupjob.Saved) cluster.EntriesRequest {
+	return cluster.EntriesRequest{After: newest.Index, OnlyHash: true}
 }
 
 // findingOf interprets the result of a survey about newest. ifBehind is the finding if most nodes lack its index.
@@ -136,7 +140,7 @@ func (p *Proof) decide(ctx context.Context) {
 		return
 	}
 
-	extents, err := p.Log.confirmedExtents(ctx, view, newest.Index)
+	extents, err := p.Log.confirmedExtents(ctx, view, comparisonWith(newest))
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
