@@ -33,12 +33,18 @@ type Log struct {
 	deletion *Deletion                   // detects that raft.db was deleted
 	raise    atomic.Pointer[loggedRaise] // the first entry that raises the feature level, or nil
 
-	// RewriteLog holds both locks when it replaces bolt. Readers have their own, so that they never wait for the disk.
-	writeMu    sync.Mutex
-	revisions  uint64 // counts the writes that have deleted or overwritten entries
-	unwritable error  // if it is not nil, every write fails with it
-	swapMu     sync.RWMutex
-	bolt       *raftboltdb.BoltStore
+	// RewriteLog holds both locks when it replaces bolt. A write doesn't hold mu, so readers never wait for the disk.
+	writes logWrites
+
+	mu   sync.RWMutex
+	bolt *raftboltdb.BoltStore
+}
+
+// logWrites lets RewriteLog notice writes, and make them wait.
+type logWrites struct {
+	mu         sync.Mutex // is held during each write
+	revisions  uint64     // counts the writes that have deleted or overwritten entries
+	unwritable error      // if it is not nil, every write fails with it
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -90,32 +96,48 @@ func (l *Log) checkWrite(what string, err error) error {
 	return nil
 }
 
-// write calls change, which writes to l.bolt.
-func (l *Log) write(change func() error) error {
-	l.writeMu.Lock()
-	defer l.writeMu.Unlock()
-	if l.unwritable != nil {
-		return l.unwritable
+// file returns the current raft.db. It stays current only for RewriteLog, and while l.writes.mu is held.
+func (l *Log) file() *raftboltdb.BoltStore {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.bolt
+}
+
+// exchange makes next the current raft.db, and returns the previous one, which no reader uses any longer.
+func (l *Log) exchange(next *raftboltdb.BoltStore) *raftboltdb.BoltStore {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	previous := l.bolt
+	l.bolt = next
+	return previous
+}
+
+// write calls change with the current raft.db.
+func (l *Log) write(change func(*raftboltdb.BoltStore) error) error {
+	l.writes.mu.Lock()
+	defer l.writes.mu.Unlock()
+	if l.writes.unwritable != nil {
+		return l.writes.unwritable
 	}
-	return change()
+	return change(l.file())
 }
 
 func (l *Log) FirstIndex() (uint64, error) {
-	l.swapMu.RLock()
-	defer l.swapMu.RUnlock()
+	l.mu.RLock()
+	defer l.mu.RUnlock()
 	return l.bolt.FirstIndex()
 }
 
 func (l *Log) LastIndex() (uint64, error) {
-	l.swapMu.RLock()
-	defer l.swapMu.RUnlock()
+	l.mu.RLock()
+	defer l.mu.RUnlock()
 	return l.bolt.LastIndex()
 }
 
 func (l *Log) GetLog(index uint64, entry *raft.Log) error {
-	l.swapMu.RLock()
+	l.mu.RLock()
 	err := checkedLog{l.bolt}.GetLog(index, entry)
-	l.swapMu.RUnlock()
+	l.mu.RUnlock()
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
 		return l.report(corruptAt(l.path, index, err))
 	}
@@ -125,8 +147,8 @@ func (l *Log) GetLog(index uint64, entry *raft.Log) error {
 // Contradicts reports whether the log contradicts a snapshot from the leader; see election.Contradicts. If it does, the
 // node must stop without acknowledging the snapshot. The next Open deletes the log's entries.
 func (l *Log) Contradicts(snapshot *raft.SnapshotMeta) (bool, error) {
-	l.swapMu.RLock()
-	defer l.swapMu.RUnlock()
+	l.mu.RLock()
+	defer l.mu.RUnlock()
 	return election.Contradicts(checkedLog{l.bolt}, snapshot)
 }
 
@@ -160,12 +182,12 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 		l.noteRaise(raiseIn(entry))
 	}
 
-	err := l.write(func() error {
+	err := l.write(func(bolt *raftboltdb.BoltStore) error {
 		// Raft deletes entries before it replaces them, but a copy of the log must not depend on that.
-		if last, err := l.bolt.LastIndex(); err != nil || len(sealed) > 0 && sealed[0].Index <= last {
-			l.revisions++
+		if last, err := bolt.LastIndex(); err != nil || len(sealed) > 0 && sealed[0].Index <= last {
+			l.writes.revisions++
 		}
-		return l.bolt.StoreLogs(sealed)
+		return bolt.StoreLogs(sealed)
 	})
 	l.deletion.stored(entries)
 	l.observe(time.Since(start))
@@ -205,24 +227,26 @@ func (l *Log) CheckInMemory(entry *raft.Log) error {
 func (l *Log) DeleteRange(first, last uint64) error {
 	l.forgetRaise(first, last)
 	l.writing()
-	return l.checkWrite("raft log", l.write(func() error {
-		l.revisions++
-		return l.bolt.DeleteRange(first, last)
+	return l.checkWrite("raft log", l.write(func(bolt *raftboltdb.BoltStore) error {
+		l.writes.revisions++
+		return bolt.DeleteRange(first, last)
 	}))
 }
 
 func (l *Log) Set(key, value []byte) error {
 	l.writing()
-	return l.checkWrite("raft term and vote", l.write(func() error { return l.bolt.Set(key, sealValue(key, value)) }))
+	return l.checkWrite("raft term and vote", l.write(func(bolt *raftboltdb.BoltStore) error {
+		return bolt.Set(key, sealValue(key, value))
+	}))
 }
 
 // SetRefusals durably stores the node's encoded refusals, the commands that it skips because they trigger a bug.
 func (l *Log) SetRefusals(encoded []byte) error { return l.Set([]byte(keyRefusals), encoded) }
 
 func (l *Log) Get(key []byte) ([]byte, error) {
-	l.swapMu.RLock()
+	l.mu.RLock()
 	sealed, err := l.bolt.Get(key)
-	l.swapMu.RUnlock()
+	l.mu.RUnlock()
 	if err != nil {
 		return nil, err
 	}

@@ -89,7 +89,7 @@ type logCopy struct {
 	target    string // the path of raft.db, with symbolic links resolved
 	bolt      *raftboltdb.BoltStore
 	next      uint64 // the index of the next entry to copy
-	revisions uint64 // Log.revisions before the first entry was read
+	revisions uint64 // logWrites.revisions before the first entry was read
 }
 
 // removeLogCopy deletes the unfinished copy of the raft.db at path, if there is one. It returns the path of the file that
@@ -122,9 +122,9 @@ func (l *Log) rewrite(ctx context.Context, cut uint64, failpoint func(step strin
 	defer func() { err = errors.Join(err, c.bolt.Close()) }()
 	failpoint("rewrite-created")
 
-	l.writeMu.Lock()
-	c.revisions = l.revisions
-	l.writeMu.Unlock()
+	l.writes.mu.Lock()
+	c.revisions = l.writes.revisions
+	l.writes.mu.Unlock()
 
 	// The second pass copies what has arrived during the slow steps, so that little is left to do under the lock.
 	if err := c.catchUp(ctx); err != nil {
@@ -138,8 +138,8 @@ func (l *Log) rewrite(ctx context.Context, cut uint64, failpoint func(step strin
 	}
 	failpoint("rewrite-copied")
 
-	l.writeMu.Lock()
-	defer l.writeMu.Unlock()
+	l.writes.mu.Lock()
+	defer l.writes.mu.Unlock()
 	if err := c.finish(ctx); err != nil {
 		return err
 	}
@@ -155,9 +155,8 @@ func (c *logCopy) path() string { return c.target + copySuffix }
 
 // catchUp copies the entries up to the one that is the last when it is called.
 func (c *logCopy) catchUp(ctx context.Context) error {
-	// Only this goroutine replaces c.log.bolt, so it reads that field without a lock.
-	first, firstErr := c.log.bolt.FirstIndex()
-	last, lastErr := c.log.bolt.LastIndex()
+	first, firstErr := c.log.file().FirstIndex()
+	last, lastErr := c.log.file().LastIndex()
 	if err := errors.Join(firstErr, lastErr); err != nil {
 		return err
 	}
@@ -181,7 +180,7 @@ func (c *logCopy) catchUp(ctx context.Context) error {
 func (c *logCopy) readChunk(last uint64) (chunk []*raft.Log, err error) {
 	for size := 0; c.next <= last && size < chunkBytes; c.next++ {
 		entry := new(raft.Log)
-		err := checkedLog{c.log.bolt}.GetLog(c.next, entry)
+		err := checkedLog{c.log.file()}.GetLog(c.next, entry)
 		// Either a snapshot from the leader stands in for the entry, or it has just been deleted, which finish notices.
 		if errors.Is(err, raft.ErrLogNotFound) {
 			continue
@@ -216,7 +215,7 @@ func (c *logCopy) writeChunk(chunk []*raft.Log) error {
 		if err := (checkedLog{c.bolt}).GetLog(entry.Index, &copied); err != nil {
 			return fmt.Errorf("entry %d in the copy of the Raft log: %w", entry.Index, err)
 		}
-		if (checkedLog{c.log.bolt}).GetLog(entry.Index, &original) != nil || !isSameEntry(&original, &copied) {
+		if (checkedLog{c.log.file()}).GetLog(entry.Index, &original) != nil || !isSameEntry(&original, &copied) {
 			return errLogRevised
 		}
 	}
@@ -242,9 +241,9 @@ func (c *logCopy) checkFile() (err error) {
 	return withoutAdvice(err)
 }
 
-// finish makes the copy equal to the log, apart from the entries that are left out. The caller holds Log.writeMu.
+// finish makes the copy equal to the log, apart from the entries that are left out. The caller holds logWrites.mu.
 func (c *logCopy) finish(ctx context.Context) error {
-	if c.log.revisions != c.revisions {
+	if c.log.writes.revisions != c.revisions {
 		return errLogRevised
 	}
 	if err := c.catchUp(ctx); err != nil {
@@ -261,7 +260,7 @@ func (c *logCopy) finish(ctx context.Context) error {
 
 // copyStable copies the value of key, if the stable store has one, and reads it back.
 func (c *logCopy) copyStable(key []byte) error {
-	sealed, err := c.log.bolt.Get(key)
+	sealed, err := c.log.file().Get(key)
 	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return nil
 	}
@@ -280,7 +279,7 @@ func (c *logCopy) copyStable(key []byte) error {
 }
 
 // install gives the copy the name raft.db, and makes the log use it. c.bolt is then the previous file. The caller holds
-// Log.writeMu.
+// logWrites.mu.
 func (c *logCopy) install(failpoint func(step string)) error {
 	l, dir := c.log, filepath.Dir(c.target)
 
@@ -291,15 +290,14 @@ func (c *logCopy) install(failpoint func(step string)) error {
 	if err := l.deletion.replace(c.path(), c.target); err != nil {
 		return err
 	}
-	l.swapMu.Lock()
-	l.bolt, c.bolt = c.bolt, l.bolt
-	l.swapMu.Unlock()
+	c.bolt = l.exchange(c.bolt)
 	failpoint("rewrite-renamed")
 
 	// If this fails, a power cut could bring back either file. Both have all writes so far, but a later one would reach
 	// only the copy. So this counts as a failed write to the log, and no other may follow.
-	if l.unwritable = durable.SyncFolder(dir); l.unwritable != nil {
-		return l.checkWrite("raft log", l.unwritable)
+	if err := durable.SyncFolder(dir); err != nil {
+		l.writes.unwritable = err
+		return l.checkWrite("raft log", err)
 	}
 	failpoint("rewrite-synced")
 	return nil

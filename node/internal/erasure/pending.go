@@ -13,11 +13,14 @@ import (
 
 // load reads erasure.json, and compares it with the snapshot that the node has started with.
 func (s *Sweeper) load() {
-	now, found := s.config.Now(), false
-	s.pending, found = s.config.Folder.Erasures()
-	s.kept = s.pending
-	s.archives.add(s.pending.Archives)
+	stored, found := s.config.Folder.Erasures()
+	s.kept = stored
+	s.archives.add(stored.Archives)
 
+	now := s.config.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pending = stored
 	if !found {
 		s.pending.SeenAt = now
 	}
