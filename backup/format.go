@@ -21,6 +21,7 @@ const (
 const (
 	plainVersion = 2 // a state of level 1 with all records of its city logs
 	partsVersion = 3 // any state, with as much of its history as there is
+	laterVersion = 4 // like partsVersion, with Head.Later; only demsd recover writes it, and only if that is not empty
 )
 
 // ErrDamaged means that the data is not a complete and unchanged backup. If the error also wraps cluster.ErrNewer, the
@@ -45,6 +46,9 @@ type Head struct {
 	// Parts says that the history follows in parts, of which any may be missing. Level 2 needs that,
 	// and version 0.1.0 cannot read it.
 	Parts bool
+	// Later lists the revocations and erasures that followed the state. It needs Parts. Version 0.12.0 rejects a backup
+	// that has any as too new, instead of restoring it without them.
+	Later fsm.CarryOver
 }
 
 // HeadOf returns the header of a backup of a snapshot.

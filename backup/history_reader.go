@@ -126,9 +126,7 @@ func (r *Reader) nextPart() bool {
 	if length > limit {
 		r.err = damaged("it has a part of %d bytes", length)
 	}
-	for r.err == nil && len(r.part.data) < length { // in steps, so a corrupt length cannot cause a large allocation
-		r.part.data = append(r.part.data, r.read(min(length-len(r.part.data), lineBytes))...)
-	}
+	r.part.data = r.appendRead(r.part.data, length)
 	return r.err == nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -369,5 +370,30 @@ func BenchmarkInspect(b *testing.B) {
 			}
 			b.ReportMetric(float64(during.HeapAlloc)-float64(before.HeapAlloc), "heap-bytes")
 		})
+	}
+}
+
+func TestFormatOfLaterChanges(t *testing.T) {
+	c := newContent([]byte("state"))
+	c.head.Cities, _ = dems.ParseCities("TOR=Toronto")
+	c.addLog(dems.City{'T', 'O', 'R'}, "{}\n")
+	c.head.Parts = true
+	c.head.Later.Revocations = []cluster.Revocation{{Subject: "a", Before: time.UnixMilli(1).UTC()}}
+	c.head.Later.Contacts = []uint64{7}
+
+	var out bytes.Buffer
+	w, _ := backup.NewWriter(&out, c.head)
+	_, _ = w.State().Write(c.state)
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	want := strings.ReplaceAll("07000000 01 0161 01 00 01 07 05000000 7374617465 00000000 00", " ", "")
+	got := fmt.Sprintf("%x", out.Bytes()[:out.Len()-32])
+	if !strings.HasPrefix(out.String(), "DEMSBACK\x04") || !strings.HasSuffix(got, want) {
+		t.Error(got)
+	}
+	if r, err := backup.NewReader(&out); err != nil || !reflect.DeepEqual(r.Head().Later, c.head.Later) {
+		t.Errorf("the list is not read back: %v", err)
 	}
 }

@@ -16,7 +16,7 @@ import (
 func TestNewerBackupIsCalledNewer(t *testing.T) {
 	c := executedContent(t)
 	format := c.bytes(t)
-	format[len("DEMSBACK")] = 4
+	format[len("DEMSBACK")] = 5
 	damaged := bytes.Replace(c.bytes(t), []byte("DEMSSNAP\x02"), []byte("DEMSSNAP\x42"), 1)
 	c.state[len("DEMSSNAP")] += byte(cluster.MaxLevel)
 

@@ -30,7 +30,7 @@ type newerBackup struct {
 func newerBackups(t *testing.T) map[string]newerBackup {
 	c := executedContent(t)
 	format := c.bytes(t)
-	format[len("DEMSBACK")] = 4
+	format[len("DEMSBACK")] = 5
 
 	c.state[len("DEMSSNAP")] += byte(cluster.MaxLevel)
 	state := c.bytes(t)
@@ -76,13 +76,13 @@ func TestInspectAnyAcceptsANewerBackupOnlyWhole(t *testing.T) {
 }
 
 func FuzzInspectAny(f *testing.F) {
-	f.Add([]byte("\x04\x05\x00\x00\x00\x0bTOR=Toronto\x01 sixteen bytes.."))
+	f.Add([]byte("\x05\x05\x00\x00\x00\x0bTOR=Toronto\x01 sixteen bytes.."))
 	f.Add([]byte("\x03"))
 
 	f.Fuzz(func(t *testing.T, content []byte) {
 		data := sealed([]byte("DEMSBACK"), content)
 		got, err := backup.InspectAny(bytes.NewReader(data))
-		if isNewer := len(content) > 0 && content[0] > 3; isNewer && (err != nil || !got.Newer) {
+		if isNewer := len(content) > 0 && content[0] > 4; isNewer && (err != nil || !got.Newer) {
 			t.Errorf("%+v, %v", got, err)
 		}
 		if _, err := backup.InspectAny(bytes.NewReader(data[:len(data)-1])); err == nil {

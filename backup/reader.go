@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/fsm"
 )
 
 // Reader reads a backup and checks it: the header, then the state, then the history, and that nothing follows. It may
@@ -61,11 +62,11 @@ func (r *Reader) readHead() error {
 	switch {
 	case string(start[:len(magic)]) != magic:
 		return damaged("this is not a backup")
-	case version > partsVersion:
+	case version > laterVersion:
 		return newerError{fmt.Errorf("the backup has version %d of the format: %w", version, cluster.ErrNewer)}
 	case version < plainVersion:
-		return damaged("it has format version %d, but this binary reads versions %d and %d", version,
-			plainVersion, partsVersion)
+		return damaged("it has format version %d, but this binary reads versions %d to %d", version,
+			plainVersion, laterVersion)
 	}
 
 	length := r.length()
@@ -80,8 +81,31 @@ func (r *Reader) readHead() error {
 	if r.head, err = cluster.Decode(data, "its header", headFields); err != nil {
 		return damaged("%v", err)
 	}
-	r.progress.logs, r.head.Parts = r.head.Logs, version == partsVersion
+	r.progress.logs, r.head.Parts = r.head.Logs, version >= partsVersion
+	if version == laterVersion {
+		return r.readLater()
+	}
 	return nil
+}
+
+// readLater reads the piece that follows the header into r.head.Later.
+func (r *Reader) readLater() (err error) {
+	data := r.appendRead(nil, r.length())
+	if r.err != nil {
+		return r.err
+	}
+	if r.head.Later, err = cluster.Decode(data, "its list of later changes", fsm.CarryOverFields); err != nil {
+		return damaged("%v", err)
+	}
+	return nil
+}
+
+// appendRead appends the next count bytes to dst. It reads in steps, so a corrupt count cannot cause a large allocation.
+func (r *Reader) appendRead(dst []byte, count int) []byte {
+	for ; r.err == nil && count > 0; count -= lineBytes {
+		dst = append(dst, r.read(min(count, lineBytes))...)
+	}
+	return dst
 }
 
 // Head returns the content that the backup claims to have.

@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/fsm"
 )
 
 // Writer writes a backup: first the state, then the records of each city's log, in the order of the cities. If the header
@@ -31,12 +32,20 @@ type Writer struct {
 func NewWriter(to io.Writer, head Head) (*Writer, error) {
 	w := &Writer{to: to, hasher: sha256.New(), parts: head.Parts}
 	version := byte(partsVersion)
-	if !head.Parts {
+	switch {
+	case !head.Later.IsEmpty() && !head.Parts:
+		return nil, errors.New("backup: a list of later changes needs the format with parts")
+	case !head.Later.IsEmpty():
+		version = laterVersion
+	case !head.Parts:
 		version, w.progress.logs = plainVersion, head.Logs
 	}
 
 	w.write(append([]byte(magic), version))
 	w.piece(cluster.Append(nil, &head, headFields))
+	if version == laterVersion {
+		w.piece(cluster.Append(nil, &head.Later, fsm.CarryOverFields))
+	}
 	return w, w.err
 }
 

@@ -155,7 +155,7 @@ func TestRelayPassesOnNewerChanges(t *testing.T) {
 func TestSnapshotSaveKeepsANewerBackup(t *testing.T) {
 	newer := func(index uint64) string {
 		head, cities := cluster.BackupID{Index: index}, "TOR=Toronto"
-		data := append(fmt.Appendf(nil, "DEMSBACK\x04\x40\x00\x00\x00%c%s", len(cities), cities),
+		data := append(fmt.Appendf(nil, "DEMSBACK\x05\x40\x00\x00\x00%c%s", len(cities), cities),
 			cluster.Append(nil, &head, cluster.BackupIDFields)...)
 		sum := sha256.Sum256(data)
 		return string(data) + string(sum[:])
