@@ -70,9 +70,9 @@ With several endpoints, it then tries the next one.
 If FILE is -, the backup is checked in a temporary file in TMPDIR, and then written to standard
 output. Its description goes to standard error.
 
-The command saves the backup but prints a warning on standard error in these cases:
-  - No node can supply part of the history, so that part is missing from the backup.
-  - The backup comes from a newer version of DEMS than this demsctl, so only its checksum is checked.`,
+If no node can supply part of the history, the command saves the backup without that part, and then
+fails. You can still restore such a backup. If the backup comes from a newer version of DEMS than
+this demsctl, only its checksum is checked, and the command prints a warning.`,
 		Example: `  demsctl snapshot save tonight.backup
   demsctl snapshot save --no-history small.backup
   demsctl snapshot save --force latest.backup -o json`,
@@ -107,11 +107,14 @@ The command saves the backup but prints a warning on standard error in these cas
 		if view.Newer {
 			fmt.Fprintf(p.Stderr, "demsctl: warning: %s\n", describeNewer(view))
 		}
-		if !*noHistory && !view.History.IsWhole() {
-			fmt.Fprintf(p.Stderr, "demsctl: warning: %s. No node supplied that history; check demsctl cluster "+
-				"status\n", view.History.Lack())
+		if err := emitBackup(p.ReportingOn(arguments[0]), arguments[0], view, ""); err != nil {
+			return err
 		}
-		return emitBackup(p.ReportingOn(arguments[0]), arguments[0], view, "")
+		if !*noHistory && !view.History.IsWhole() {
+			return fmt.Errorf("%s. It was saved, and can be restored, but no node supplied that history; check "+
+				"demsctl cluster status", view.History.Lack())
+		}
+		return nil
 	}
 	return command
 }

@@ -121,7 +121,11 @@ func TestAdviceSavesDeletedData(t *testing.T) {
 			}
 
 			saveCommand, backupFile := save[1], save[2]
-			c.Demsctl(append(strings.Fields(saveCommand), filepath.Join(c.DataDir, backupFile))...)
+			// Without the deleted history, the backup is saved although the command fails.
+			got := c.Try(append(strings.Fields(saveCommand), filepath.Join(c.DataDir, backupFile))...)
+			if got.Status != 0 && !strings.Contains(got.Stderr, "It was saved") {
+				t.Fatal(got)
+			}
 			stopCustomers()
 			for _, name := range c.Processes() {
 				c.Kill(name)
