@@ -42,6 +42,7 @@ type dev struct {
 	listen, dataDir, cities string
 	nodes, frontEnds        int
 	auth                    bool   // clients need tokens
+	authGiven               bool   // --auth was passed; otherwise restored data turns it on
 	mail                    bool   // email is saved in the data directory
 	citiesGiven             bool   // --cities was passed; otherwise an existing directory's cities are used
 	level, format           string // --log-level and --log-format
@@ -79,6 +80,9 @@ time zone, has no monthly limit, and stops sales when an event ends. You do not 
 flags when you restart the cluster, and a restart never resets settings that you have changed. To
 let visitors browse without signing in, as they can in production, also pass --public-events.
 
+If the data was restored from a backup, the cluster requires tokens, because it may have real guests'
+names and valid ticket codes. To let every user of this machine in, pass --auth=false.
+
 The cluster works as long as a majority of its nodes start successfully. If a node fails to start,
 the command explains why and how to repair it. You can make nodes misbehave on purpose with demsctl
 fault and demsctl drill.
@@ -94,6 +98,7 @@ that you have removed.`,
   demsd dev --listen 127.0.0.1:0 --nodes 5 --data-dir /tmp/dems`,
 		RunE: func(command *cobra.Command, _ []string) error {
 			d.level, d.format = command.Flag("log-level").Value.String(), logFormat(command)
+			d.authGiven = command.Flags().Changed("auth")
 			d.citiesGiven = command.Flags().Changed("cities")
 			d.cityGiven = command.Flags().Changed("city") || command.Flags().Changed("zone")
 
@@ -112,7 +117,7 @@ that you have removed.`,
 		"HOST:PORT for the API and the console; additional front ends use the next ports; port 0 picks free ones")
 	set.StringVar(&d.dataDir, "data-dir", "dems-data", "the directory for the cluster's data")
 	set.BoolVar(&d.auth, "auth", false,
-		"require tokens, signed with pki/tokens.key in --data-dir; --issuers implies this flag")
+		"require tokens, signed with pki/tokens.key in --data-dir; --issuers implies this flag, and it is the default for restored data")
 	set.BoolVar(&d.mail, "mail", false,
 		"let guests sign in by email; prints sign-in codes, and saves email in mail/ in --data-dir instead of sending it; "+
 			"implies --auth and --public-events")
@@ -155,6 +160,9 @@ func (d *dev) run(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = lock.Close() }() // the children, which inherit the lock, have exited by then
+	if err := d.protectRestored(); err != nil {
+		return err
+	}
 	frontEnds, err := freeAddresses(ctx, d.listen, d.frontEnds)
 	if err != nil {
 		return err
@@ -180,6 +188,26 @@ func (d *dev) run(ctx context.Context) error {
 		defer stop()
 	}
 	return d.supervise(ctx, children, frontEnds, l)
+}
+
+// protectRestored turns on --auth if any node's data comes from a backup. Each node's directory records that
+// permanently, so it also applies to later starts, and to directories that an earlier version has used.
+func (d *dev) protectRestored() error {
+	if d.auth || d.authGiven {
+		return nil
+	}
+	entries, err := os.ReadDir(d.dataDir)
+	if err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+
+	d.auth = slices.ContainsFunc(entries, func(entry os.DirEntry) bool {
+		return storage.IsRestored(filepath.Join(d.dataDir, entry.Name()))
+	})
+	if d.auth {
+		_, err = fmt.Fprintln(d.stderr, "This data was restored from a backup, so clients need tokens.")
+	}
+	return err
 }
 
 // listNodes writes the file dev.nodes, which lists the nodes that dev runs. Drills read it to learn which nodes dev

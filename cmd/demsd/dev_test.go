@@ -199,7 +199,7 @@ func TestTooFewRestoredFolders(t *testing.T) {
 	enterLegacyFixtures(t)
 	for id, want := range map[string]string{"n1": ": start with --nodes 1, or", "n2": ": run demsd restore"} {
 		d := newTestDev(t)
-		if _, err := restoreFolder(t.Context(), "saved/backup", filepath.Join(d.dataDir, id), "", checkWhole); err != nil {
+		if _, err := restoreFolder(t.Context(), restoreFlags{from: "saved/backup", dataDir: filepath.Join(d.dataDir, id)}); err != nil {
 			t.Fatal(err)
 		}
 		before := fingerprintTree(t, d.dataDir)
@@ -213,7 +213,7 @@ func TestTooFewRestoredFolders(t *testing.T) {
 
 		if id == "n1" {
 			d.nodes = 1
-		} else if _, err := restoreFolder(t.Context(), "saved/backup", d.nodeDir("n3"), "", checkWhole); err != nil {
+		} else if _, err := restoreFolder(t.Context(), restoreFlags{from: "saved/backup", dataDir: d.nodeDir("n3")}); err != nil {
 			t.Fatal(err)
 		}
 		if err := d.checkMarker(); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -57,17 +56,13 @@ sell the same seats until you stop the old one. The cluster status reports this 
 }
 
 // rebuildFolder fills the empty directory dir with a new cluster that has the data of the data directory former. It
-// recovers former into a backup, and restores that. The temporary backup file is unlinked as soon as it is created, so
-// it is not left behind even if the process is killed.
+// recovers former into a backup, and restores that.
 func rebuildFolder(ctx context.Context, former, dir string) (offline.Recovered, error) {
-	file, err := os.CreateTemp(dir, "")
+	file, err := createUnlinked(dir)
 	if err != nil {
 		return offline.Recovered{}, err
 	}
 	defer file.Close()
-	if err := os.Remove(file.Name()); err != nil {
-		return offline.Recovered{}, err
-	}
 
 	recovered, err := recoverWithinMemory(ctx, offline.Request{DataDir: former, KeepsSending: true}, file)
 	if errors.Is(err, memory.ErrShort) {
@@ -77,7 +72,7 @@ func rebuildFolder(ctx context.Context, former, dir string) (offline.Recovered, 
 		return recovered.Recovered, fmt.Errorf("%w\n"+
 			"Stop the node, and use demsd recover to save as much as possible from %s", err, former)
 	}
-	_, err = restoreFile(ctx, file, nil, dir, checkWhole)
+	_, err = restoreFile(ctx, file, nil, dir, false)
 	return recovered.Recovered, err
 }
 

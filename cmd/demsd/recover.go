@@ -41,6 +41,10 @@ an incomplete last file is left out, with a warning. If the directories contain 
 as they do after a restore, it takes the one that continues all others that have events, provided
 that they stopped before it began. Otherwise it lists them, and you choose one with --history.
 
+The backup has the state of that moment unchanged. It also lists the later revocations and erasures,
+which demsd restore then applies. They come from the entries that are left out, from later backups,
+and from the histories that followed the chosen one. Pass --no-carry-over to omit that list.
+
 If a time for --before is ambiguous, because a clock was wrong or summer time ended, the command
 fails and lists the candidates.
 
@@ -99,6 +103,8 @@ is complete, verified and written to disk, and it never overwrites an existing f
 	set.StringVar(&request.Log, "log", "", "`directory` with the files of demsctl snapshot follow; needs --backups")
 	set.StringVar(&request.History, "history", "", "the history to recover, if there are several: its `ID`, or the start of it")
 	set.BoolVar(&request.FindSpans, "check", false, "replay all of --log, write nothing, and show which times can be recovered")
+	set.BoolVar(&request.ForgetsLater, noCarryOverFlag, false,
+		"don't list later revocations and erasures in the backup")
 	set.StringVar(&to, "to", "",
 		"backup file to create, or - for standard output; it must not exist, and must be outside the data directory "+
 			"(required without --check)")
@@ -290,6 +296,7 @@ func (r *recoveryResult) describe() string {
 	if r.Bookings > 0 { // on a line of its own, because scripts read the line with the number
 		text.WriteString("counting: each booked seat is one booking\n")
 	}
+	text.WriteString(describeCarryOver("to carry over", r.Head.Later))
 	for _, note := range r.Notes {
 		fmt.Fprintf(&text, "note: %s\n", note)
 	}

@@ -71,11 +71,13 @@ func describeFindings(findings []string) string {
 
 // sourceFlags returns the flags that specify the source of request.
 func sourceFlags(request offline.Request) string {
-	if request.DataDir != "" {
-		return "--data-dir " + safetext.ShellWord(request.DataDir)
-	}
-
 	flags := "--backups " + safetext.ShellWord(request.Backups) + " --log " + safetext.ShellWord(request.Log)
+	if request.DataDir != "" {
+		flags = "--data-dir " + safetext.ShellWord(request.DataDir)
+	}
+	if request.ForgetsLater {
+		flags += " --" + noCarryOverFlag
+	}
 	if request.History != "" {
 		flags += " --history " + safetext.ShellWord(request.History)
 	}

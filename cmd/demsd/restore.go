@@ -12,15 +12,27 @@ import (
 	"dems"
 	"dems/backup"
 	"dems/cluster"
+	"dems/fsm"
 	"dems/internal/feature"
 	"dems/internal/program/commandline"
+	"dems/internal/program/memory"
 	"dems/internal/program/safetext"
 	"dems/node/offline"
 )
 
+// noCarryOverFlag is a flag of both demsd recover and demsd restore.
+const noCarryOverFlag = "no-carry-over"
+
+// restoreFlags are the flags of demsd restore.
+type restoreFlags struct {
+	from, dataDir, cities                           string
+	inPlace, othersStopped, allowEmpty, noCarryOver bool
+
+	stdin io.Reader // for --from -
+}
+
 func newRestoreCommand() *cobra.Command {
-	var from, dataDir, cities string
-	var inPlace, othersStopped bool
+	var f restoreFlags
 	command := &cobra.Command{
 		Use:   "restore",
 		Short: "Restore a backup, creating a new cluster",
@@ -30,9 +42,14 @@ history as the backup. Any history that is missing from the backup is also missi
 cluster. The new cluster has a new ID, and no record of the previous nodes and front ends. It keeps
 the backup's feature level, or raises it to the lowest level that this version serves.
 
+Later revocations and erasures are carried over: the command applies those that demsd recover has
+listed in the backup. With --in-place, it also takes them from the data that it replaces. To undo
+them instead, pass --no-carry-over.
+
 On a server set up with demsd setup, pass --in-place. The command verifies and unpacks the backup,
 stops the services, moves the existing data aside, and starts the services again. If the backup
-fails verification or the restored node does not start, the server keeps its existing data.
+fails verification or the restored node does not start, the server keeps its existing data. A backup
+without events is rejected, unless you pass --allow-empty.
 
 If the cluster has several servers, first stop the others and remove them from DNS. Then pass
 --others-stopped as well as --in-place. The restored server then runs on its own until you add the
@@ -41,7 +58,8 @@ others again with demsd join.
 For a manually deployed cluster, run the command once for each node, with the same backup and a
 separate --data-dir. You can do this on the node's machine or elsewhere. Then start the nodes as you
 would for any new cluster. The number of nodes and their IDs can differ from those of the old
-cluster. A node is rejected if its data directory was not restored from the same backup.
+cluster. A node is rejected if its data directory was not restored from the same backup, with the
+same choice of --no-carry-over.
 
 The data directory must be empty or not exist yet. The whole backup is verified before anything is
 written. If the command is interrupted, run it again.
@@ -54,103 +72,184 @@ hold one copy of the data at a time.`,
   demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,
 		PreRunE: func(command *cobra.Command, args []string) error {
-			if from != "" && dataDir == "" && !inPlace {
+			switch {
+			case f.from != "" && f.dataDir == "" && !f.inPlace:
 				return usageError{errors.New("--data-dir is required, or --in-place on a server set up with demsd setup")}
-			}
-			if !inPlace {
+			case !f.inPlace:
 				return required("from", "data-dir")(command, args)
-			}
-			if dataDir != "" || command.Flags().Changed("dev") {
+			case f.dataDir != "" || command.Flags().Changed("dev"):
 				return usageError{errors.New("--in-place uses the data directory of the node on this machine: " +
 					"omit --data-dir")}
 			}
 			return required("from")(command, args)
 		},
 		RunE: func(command *cobra.Command, _ []string) error {
-			if inPlace {
-				return restoreInPlace(command, from, cities, othersStopped)
+			f.stdin = command.InOrStdin()
+			if f.inPlace {
+				return restoreInPlace(command, f)
 			}
-			return restore(command.Context(), from, dataDir, cities, command.OutOrStdout())
+			return restore(command.Context(), f, command.OutOrStdout())
 		},
 	}
 	set := command.Flags()
-	set.StringVar(&from, "from", "", "backup file to restore (required)")
-	set.StringVar(&dataDir, "data-dir", "", "data directory to create (required unless you pass --in-place)")
-	set.BoolVar(&inPlace, "in-place", false,
+	set.StringVar(&f.from, "from", "", "backup file to restore, or - for standard input (required)")
+	set.StringVar(&f.dataDir, "data-dir", "", "data directory to create (required unless you pass --in-place)")
+	set.BoolVar(&f.inPlace, "in-place", false,
 		"restore the node that the Debian package runs on this machine, and move its existing data aside")
-	set.BoolVar(&othersStopped, "others-stopped", false, "with --in-place: "+othersStoppedUsage)
-	set.StringVar(&cities, "cities", "",
+	set.BoolVar(&f.othersStopped, "others-stopped", false, "with --in-place: "+othersStoppedUsage)
+	set.BoolVar(&f.allowEmpty, "allow-empty", false, "with --in-place: restore the backup even if it has no events")
+	set.BoolVar(&f.noCarryOver, noCarryOverFlag, false,
+		"undo later revocations and erasures too, so that revoked tokens work again and erased contacts are back")
+	set.StringVar(&f.cities, "cities", "",
 		"fail unless the backup has exactly these cities (default: accept the backup's cities)")
 	commandline.Accumulate(set, "cities")
 	return command
 }
 
-// restoreFolder verifies a backup with check, and restores it into dataDir. from is the path of the backup. wanted is
-// the value of --cities. Unless it is "", the backup must have exactly those cities.
-func restoreFolder(ctx context.Context, from, dataDir, wanted string, check backupCheck) (backup.Contents, error) {
-	var cities dems.Cities
-	var err error
-	if wanted != "" {
-		if cities, err = parseCities(wanted); err != nil {
-			return backup.Contents{}, usageError{fmt.Errorf("--cities: %w", err)}
+// open parses --cities, and opens the backup that is to be restored into dir. The caller must close file.
+func (f *restoreFlags) open(ctx context.Context, dir string) (file *os.File, cities dems.Cities, err error) {
+	if f.cities != "" {
+		if cities, err = parseCities(f.cities); err != nil {
+			return nil, nil, usageError{fmt.Errorf("--cities: %w", err)}
 		}
 	}
-
-	file, err := os.Open(from)
+	if f.from == commandline.Dash {
+		file, err = spool(interruptible(ctx, f.stdin), dir)
+	} else {
+		file, err = os.Open(f.from)
+	}
 	if err != nil {
-		return backup.Contents{}, fmt.Errorf("backup: %w", err)
+		return nil, nil, fmt.Errorf("backup: %w", err)
+	}
+	return file, cities, nil
+}
+
+// spool copies from to an unlinked file, because a backup is read more than once. The file is in the new data directory
+// dir, which is the only writable one in a container.
+func spool(from io.Reader, dir string) (*os.File, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	file, err := createUnlinked(dir)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := io.Copy(file, from); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}
+
+// createUnlinked creates a file in dir that has no name, and so is not left behind even if the process is killed.
+func createUnlinked(dir string) (*os.File, error) {
+	file, err := os.CreateTemp(dir, "")
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Remove(file.Name()); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}
+
+// restoreResult describes a data directory that was filled from a backup.
+type restoreResult struct {
+	backup.Contents
+	offline.Amended
+}
+
+// restoreFolder verifies the backup of f, and restores it into f.dataDir.
+func restoreFolder(ctx context.Context, f restoreFlags) (restoreResult, error) {
+	file, cities, err := f.open(ctx, f.dataDir)
+	if err != nil {
+		return restoreResult{}, err
 	}
 	defer file.Close() // no error check: the file was only read
 
-	restored, err := restoreFile(ctx, file, cities, dataDir, check)
+	restored, err := restoreFile(ctx, file, cities, f.dataDir, f.noCarryOver)
 	if err != nil {
-		return backup.Contents{}, fmt.Errorf("restore %s: %w", from, err)
+		return restoreResult{}, fmt.Errorf("restore %s: %w", f.from, err)
 	}
 	return restored, nil
 }
 
 // restoreFile checks the backup in file before it writes anything to dataDir.
-func restoreFile(ctx context.Context, file *os.File, cities dems.Cities, dataDir string, check backupCheck) (backup.Contents, error) {
-	contents, err := check(ctx, file)
+func restoreFile(ctx context.Context, file *os.File, cities dems.Cities, dataDir string, noCarryOver bool) (restoreResult, error) {
+	contents, err := checkWhole(ctx, file)
 	if err != nil {
-		return backup.Contents{}, err
+		return restoreResult{}, err
 	}
-	return offline.RestoreInspected(ctx, file, contents, cities, dataDir)
+	unpacked, err := offline.Unpack(ctx, file, contents, cities, dataDir)
+	if err != nil {
+		return restoreResult{}, err
+	}
+
+	var amendment offline.Amendment
+	if !noCarryOver {
+		amendment.Later = contents.Head.Later
+	}
+	return finishRestore(ctx, unpacked, amendment)
+}
+
+// finishRestore applies amendment to unpacked, and finishes or aborts it.
+func finishRestore(ctx context.Context, unpacked *offline.Unpacked, amendment offline.Amendment) (restoreResult, error) {
+	amended, err := memory.Guard(ctx, func(ctx context.Context) (offline.Amended, error) { return unpacked.Amend(ctx, amendment) })
+	if err != nil {
+		return restoreResult{}, errors.Join(err, unpacked.Abort())
+	}
+	return restoreResult{unpacked.Contents, amended}, unpacked.Finish()
 }
 
 // checklistCondition precedes restoreChecklist when the live cluster may still be using its relay and its mirror.
 const checklistCondition = "Follow this checklist only if you are replacing the live cluster, not for a rehearsal or a side copy.\n"
 
-func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer) error {
-	restored, err := restoreFolder(ctx, from, dataDir, wanted, checkWhole)
+func restore(ctx context.Context, f restoreFlags, stdout io.Writer) error {
+	restored, err := restoreFolder(ctx, f)
 	if err != nil {
 		return err
 	}
 
 	// From feature level 2 on, a node reads its cities from its data directory. At level 1, it needs --cities unless
 	// they are the default ones.
-	flags := "--data-dir " + safetext.ShellWord(dataDir)
+	flags := "--data-dir " + safetext.ShellWord(f.dataDir)
 	if !feature.Has(restored.Level, feature.Topology) && restored.Head.Cities.String() != dems.DefaultCities().String() {
 		flags += " --cities " + safetext.ShellWord(restored.Head.Cities.String())
 	}
 
 	_, err = fmt.Fprintf(stdout, `%sNext: restore the same backup for every other node of the new cluster, each into its own directory. Then start them all:
   demsd node %s --id ID --listen HOST:PORT --peers ID=HOST:PORT,…
-`, describeRestored(from, dataDir, &restored)+checklistCondition+restoreChecklist, flags)
+`, describeRestored(&f, f.dataDir, &restored)+checklistCondition+restoreChecklist, flags)
 	return err
 }
 
 // describeRestored returns the result line of a restore, followed by warnings about the changes since the backup that
 // are now undone.
-func describeRestored(from, dataDir string, restored *backup.Contents) string {
+func describeRestored(f *restoreFlags, dataDir string, restored *restoreResult) string {
+	revocations := "Revocations and erasures that the backup doesn't list are undone: tokens are valid again, and contacts are back. Repeat them."
+	switch {
+	case f.noCarryOver:
+		revocations = "Revoked tokens are valid again, unless the keys are new, and erased contacts are back. Revoke and erase them again."
+	case f.inPlace:
+		revocations = "Revocations and erasures are kept only if the backup or this server's previous data had them. Repeat any others."
+	}
+
 	return fmt.Sprintf(`restored: index %d, digest %s, into %s%s
-Everything after this backup is undone:
-  Tokens that were revoked since then are valid again, unless the keys are new. Run demsctl revoke again.
+%sEverything else after this backup is undone:
+  %s
   Tickets that were refunded, replaced or transferred since then are valid again. Cancel, replace or transfer them again.
   Tickets that were sold since then are invalid, and their seats are on sale. Book them again, and send the new tickets.
   Guests who have checked in since then can be admitted a second time. Tell the door staff.
 If DEMS was sending email, it now sends only sign-in codes, until you run demsctl mail start. Don't run that in a rehearsal.
-`, restored.Head.ID.Index, restored.Head.ID.Digest, dataDir, restoreNotes(from, restored))
+`, restored.Head.ID.Index, restored.Head.ID.Digest, dataDir, restoreNotes(f.from, &restored.Contents),
+		describeCarryOver("carried over", restored.Carried), revocations)
+}
+
+// describeCarryOver returns a line about list that begins with label, or "" if list is empty.
+func describeCarryOver(label string, list fsm.CarryOver) string {
+	if list.IsEmpty() {
+		return ""
+	}
+	return fmt.Sprintf("%s: later revocations: %d; later erasures: %d\n", label, len(list.Revocations), len(list.Contacts))
 }
 
 // restoreNotes returns additional lines of output about the restored backup at path, or "".
@@ -162,10 +261,6 @@ func restoreNotes(path string, restored *backup.Contents) string {
 	if restored.Level < cluster.Floor {
 		notes += fmt.Sprintf("\nnote: the backup has feature level %d; the cluster raises itself to level %d when it starts",
 			restored.Level, cluster.Floor)
-	}
-	if feature.Has(restored.Level, feature.Orders) && !feature.Has(restored.Level, feature.SkippedNumbers) {
-		notes += "\nnote: a backup of this level reuses the numbers, but not the codes, of tickets that were sold after it: " +
-			"stop your shop from refunding those tickets by number"
 	}
 	return notes
 }

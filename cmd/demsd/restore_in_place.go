@@ -1,17 +1,24 @@
 package main
 
 import (
+	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"dems/backup"
+	"dems/cluster"
 	"dems/cmd/demsd/internal/host"
+	"dems/fsm"
 	"dems/internal/program/commandline"
+	"dems/internal/program/memory"
 	"dems/internal/program/safetext"
+	"dems/node/offline"
 )
 
 // restoreTimeout is how long a node may take to load restored data, or to receive the data when it joins. It is long
@@ -28,17 +35,19 @@ const restoreChecklist = `Checklist (the commands are in /usr/share/doc/dems/doc
   Settings: On a new server, repeat your flags for demsd setup, and your changes to the files in /etc/dems.
 `
 
-// restoreInPlace implements demsd restore --in-place: it replaces the data of this server's node with a backup. The
-// parameters are the values of --from, --cities and --others-stopped.
-func restoreInPlace(command *cobra.Command, from, cities string, othersStopped bool) error {
+// errEmptyBackup protects a server's sales from the first backups of a replacement server, which are the newest files.
+var errEmptyBackup = errors.New("this backup is empty, like the first backups of a new server: choose an earlier " +
+	"one, or pass --allow-empty to restore a backup without events")
+
+// restoreInPlace implements demsd restore --in-place: it replaces the data of this server's node with a backup.
+func restoreInPlace(command *cobra.Command, f restoreFlags) error {
 	ctx, stop := commandline.UntilHangup(command.Context())
 	defer stop()
 
-	var contents backup.Contents
-	restored, err := newHost(command, restoreTimeout).Restore(ctx, othersStopped, func(dir string) (err error) {
-		contents, err = restoreFolder(ctx, from, dir, cities, checkBesideNode)
-		return err
-	})
+	server := newHost(command, restoreTimeout)
+	filler := &backupFiller{ctx: ctx, flags: f}
+	defer filler.close()
+	restored, err := server.Restore(ctx, f.othersStopped, filler)
 	if restored == nil {
 		return err
 	}
@@ -46,32 +55,96 @@ func restoreInPlace(command *cobra.Command, from, cities string, othersStopped b
 		err = fmt.Errorf("the data is restored, but the front end cannot be reached: %w", err)
 	}
 
-	_, writeErr := fmt.Fprint(command.OutOrStdout(), describeRestored(from, restored.Dir, &contents),
-		describeContents(&contents), describeFormer(restored), describeOthers(restored), restoreChecklist)
+	// No backup has the amended state yet, so the new cluster's log archive would be useless until the next hourly one.
+	if err == nil && filler.result.IsChanged {
+		if err := server.SaveBackup(ctx); err != nil {
+			filler.warnings = append(filler.warnings, err.Error())
+		}
+	}
+
+	_, writeErr := fmt.Fprint(command.OutOrStdout(), describeRestored(&f, restored.Dir, &filler.result),
+		describeFindings(filler.warnings), describeContents(&filler.result.Contents), describeFormer(restored),
+		describeOthers(restored), restoreChecklist)
 	return errors.Join(err, writeErr)
+}
+
+// backupFiller is the host.Filler of demsd restore --in-place. It has at most one state in memory, and only while the
+// node is stopped, unless there is clearly room for two.
+type backupFiller struct {
+	ctx   context.Context
+	flags restoreFlags
+
+	file     *os.File
+	unpacked *offline.Unpacked
+	result   restoreResult
+	warnings []string
+}
+
+// Fill implements host.Filler.
+func (b *backupFiller) Fill(dir string) error {
+	file, cities, err := b.flags.open(b.ctx, dir)
+	if err != nil {
+		return err
+	}
+	b.file = file
+
+	contents, err := checkBesideNode(b.ctx, file)
+	if err == nil && contents.Events == 0 && !b.flags.allowEmpty {
+		err = errEmptyBackup
+	}
+	if err == nil {
+		b.unpacked, err = offline.Unpack(b.ctx, file, contents, cities, dir)
+	}
+	if err != nil {
+		return fmt.Errorf("restore %s: %w", b.flags.from, err)
+	}
+	return nil
+}
+
+// Finish implements host.Filler.
+func (b *backupFiller) Finish(former string, revoked []cluster.Revocation) (err error) {
+	var amendment offline.Amendment
+	_, _ = rand.Read(amendment.Seed[:]) // never fails; this node is the only initial one
+
+	if !b.flags.noCarryOver {
+		type found struct {
+			sequel fsm.Sequel
+			doubts []string
+		}
+		got, err := memory.Guard(b.ctx, func(ctx context.Context) (got found, _ error) {
+			got.sequel, got.doubts = offline.SequelIn(ctx, former)
+			return got, ctx.Err()
+		})
+		if err != nil {
+			return fmt.Errorf("read the revocations and erasures in %s (--%s skips that): %w", former, noCarryOverFlag, err)
+		}
+		got.sequel.AddRevocations(revoked...)
+		b.warnings = got.doubts
+		amendment.Later = b.unpacked.Contents.Head.Later
+		amendment.Sequels = []*fsm.Sequel{&got.sequel}
+	}
+
+	if b.result, err = finishRestore(b.ctx, b.unpacked, amendment); err != nil {
+		return fmt.Errorf("restore %s: %w", b.flags.from, err)
+	}
+	return nil
+}
+
+func (b *backupFiller) close() {
+	if b.file != nil {
+		_ = b.file.Close() // only read
+	}
 }
 
 // describeContents summarises the restored data, so that the operator notices if it was the wrong backup.
 func describeContents(contents *backup.Contents) string {
-	text := fmt.Sprintf("The server now has the data from %s. Events: %d. Bookings: %d.\n",
+	return fmt.Sprintf("The server now has the data from %s. Events: %d. Bookings: %d.\n",
 		contents.Head.Cities, contents.Events, contents.Bookings)
-	if contents.Events == 0 {
-		text += "warning: this backup is empty, like the first backups of a new server. Did you mean an earlier one?\n"
-	}
-	return text
 }
 
-// describeFormer describes what the server had before the restore: revocations that were undone, and directories with
-// previous data.
+// describeFormer describes the directories with the data that the server had before the restore.
 func describeFormer(restored *host.Restored) string {
 	var text strings.Builder
-	if len(restored.Revived) > 0 {
-		text.WriteString("This server had revocations that are not in the backup. Apply them again now:\n")
-	}
-	for _, subject := range restored.Revived {
-		fmt.Fprintf(&text, "  demsctl revoke %s\n", safetext.ShellWord(subject))
-	}
-
 	if restored.Former != "" {
 		fmt.Fprintf(&text, `The previous data is kept in %[1]s, and its logs/ directory lists what happened. To switch back to it:
   demsd recover --data-dir %[1]s --to former.backup && demsd restore --in-place --from former.backup

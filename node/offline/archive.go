@@ -14,6 +14,7 @@ import (
 
 	"dems/backup"
 	"dems/cluster"
+	"dems/fsm"
 	"dems/internal/stored/backupjob"
 	"dems/internal/stored/logfile"
 	"dems/node/internal/timeline"
@@ -26,8 +27,9 @@ type archive struct {
 	hasLog   bool // there is a log file of any history, even a damaged one
 	details  Details
 
-	chosenAmong candidates // set if history was chosen automatically
-	lastEarlier uint64     // the index of the last entry before details.Moment, or 0
+	sequels     []*timeline.History // the other histories whose revocations and erasures count
+	chosenAmong candidates          // set if history was chosen automatically
+	lastEarlier uint64              // the index of the last entry before details.Moment, or 0
 }
 
 // RecoverFrom implements demsd recover. It is like Recover, but can also stop at a time, and can replay the files
@@ -38,7 +40,7 @@ func RecoverFrom(ctx context.Context, request Request, to io.Writer) (Recovered,
 		if err != nil {
 			return Recovered{}, Details{}, err
 		}
-		recovered, err := recoverDirectory(ctx, request.DataDir, before, request.KeepsSending, to)
+		recovered, err := recoverDirectory(ctx, request, before, to)
 		return recovered, Details{Moment: moment}, err
 	}
 
@@ -64,7 +66,13 @@ func (a *archive) recover(ctx context.Context, request Request, to io.Writer) (R
 		return Recovered{}, err
 	}
 
-	r, err := a.rebuild(ctx, min(before-1, a.end()))
+	goal := min(before-1, a.end())
+	var sequels []*fsm.Sequel
+	if !request.ForgetsLater {
+		sequels = a.findSequels(ctx, goal)
+	}
+
+	r, err := a.rebuild(ctx, goal)
 	if err == nil {
 		err = cmp.Or(a.checkInvariants(ctx, r), a.checkReach(request))
 	}
@@ -75,6 +83,9 @@ func (a *archive) recover(ctx context.Context, request Request, to io.Writer) (R
 	}
 	if err != nil {
 		return Recovered{}, err
+	}
+	if !request.ForgetsLater { // the base may itself be a recovered backup, whose later log is gone
+		r.later = r.machine.Outstanding(r.base.later.With(r.machine.Missed(sequels...)))
 	}
 	return a.finish(ctx, r, to)
 }
@@ -227,6 +238,7 @@ func (a *archive) finish(ctx context.Context, r *archiveReplay, to io.Writer) (R
 
 	state := r.machine.Snapshot()
 	recovered := describeState(state, r.raised)
+	recovered.Head.Later = r.later
 	lines, err := a.describeLeftOut(ctx, r.reached+1)
 	if err != nil {
 		return Recovered{}, err

@@ -55,12 +55,15 @@ func identify(ctx context.Context, path string) (timeline.Backup, error) {
 	found := timeline.Backup{Path: path}
 	err := readBackup(ctx, path, func(r *backup.Reader) error {
 		found.ID = r.Head().ID
+		state := bufio.NewReader(r.State())
+		start, _ := state.Peek(fsm.SnapshotHeadBytes) // loadBase reports any damage
+		found.IsAmended = !r.Head().Later.IsEmpty() || !fsm.SkipsNumbersItself(fsm.LevelOfSnapshot(start))
 		if at, id, ok := backupjob.ParseFileName(filepath.Base(path)); ok && found.Cluster.UnmarshalText([]byte(id)) == nil {
 			found.At = at
 			return nil
 		}
 
-		machine, err := readState(r)
+		machine, err := restoreState(state, r.Head())
 		if err == nil {
 			found.Cluster = machine.Topology().Cluster
 			found.At = clockOf(machine)
@@ -92,8 +95,11 @@ func readBackup(ctx context.Context, path string, read func(*backup.Reader) erro
 }
 
 func readState(r *backup.Reader) (*fsm.Machine, error) {
-	head := r.Head()
-	machine, err := fsm.Restore(bufio.NewReader(r.State()), head.Cities)
+	return restoreState(bufio.NewReader(r.State()), r.Head())
+}
+
+func restoreState(state *bufio.Reader, head backup.Head) (*fsm.Machine, error) {
+	machine, err := fsm.Restore(state, head.Cities)
 	if err != nil {
 		return nil, err
 	}
@@ -108,6 +114,7 @@ func clockOf(machine *fsm.Machine) time.Time { return time.UnixMilli(int64(machi
 type baseBackup struct {
 	timeline.Backup
 	clock    time.Time
+	later    fsm.CarryOver
 	history  cluster.History
 	lostLogs []dems.City
 	voids    map[dems.City]int // how often the backup takes back a city's level-1 records
@@ -125,6 +132,7 @@ func loadBase(ctx context.Context, of timeline.Backup) (base *baseBackup, machin
 		}
 
 		base.clock = clockOf(machine)
+		base.later = r.Head().Later
 		base.history = backup.HistoryOf(machine)
 		coverage, err := r.History(&base.history, func(part *backup.Part) error {
 			if part.Void {

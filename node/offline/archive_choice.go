@@ -38,6 +38,12 @@ func (c *candidate) replaces(other *candidate) bool {
 	return (c.descendsFrom(other) || isRemnant && mayBeRestored) && !other.until.After(c.from)
 }
 
+// follows reports whether the revocations and erasures of c were meant for the data of other. That is so for two
+// branches of a rolled-back cluster, and for a cluster that began after other had stopped. It isn't for a rehearsal.
+func (c *candidate) follows(other *candidate) bool {
+	return c.history.Cluster == other.history.Cluster || !other.until.After(c.from)
+}
+
 type candidates []*candidate
 
 // findAncestors sets the ancestors of all.
@@ -171,6 +177,9 @@ func (a *archive) choose(ctx context.Context, histories []*timeline.History, pre
 	a.history = chosen.history
 	a.details.History = chosen.history.Name
 	for _, other := range all {
+		if other != chosen && other.follows(chosen) {
+			a.sequels = append(a.sequels, other.history)
+		}
 		switch {
 		case other.descendsFrom(chosen):
 			a.note("this history may be superseded, because another was restored from it: %s", all.describe(other))

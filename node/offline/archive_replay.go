@@ -78,7 +78,13 @@ func (a *archive) replayFrom(ctx context.Context, base timeline.Backup, goal uin
 func (r *archiveReplay) ReadEntries(ctx context.Context, apply func(*raft.Log) error) error {
 	// It begins with the backup's own last entry, which may have a digest too.
 	return r.history.Read(ctx, r.reached, func(entry *logfile.Entry, state cluster.Digest) error {
-		if entry.Index > r.goal || entry.Index > r.reached+1 {
+		if entry.Index > r.goal {
+			return errEnough
+		}
+		if err := r.amendOrigin(entry); err != nil {
+			return err
+		}
+		if entry.Index > r.reached+1 {
 			return errEnough
 		}
 
@@ -97,6 +103,20 @@ func (r *archiveReplay) ReadEntries(ctx context.Context, apply func(*raft.Log) e
 		r.progress = progress{entry.Index, entry.AppendedAt}
 		return r.compare(state)
 	})
+}
+
+// amendOrigin repeats what demsd restore has done to the backup, if entry shows that this has taken an index.
+func (r *archiveReplay) amendOrigin(entry *logfile.Entry) error {
+	if r.hasApplied || r.base.Cluster == r.history.Cluster || entry.Index != r.reached+2 {
+		return nil
+	}
+
+	applied, err := r.machine.Amend(r.base.later, [16]byte{})
+	r.segments.add(applied.Sealed)
+	if err == nil && r.machine.Index() > r.reached {
+		r.reached++ // the entry fails unless the result is the state that the cluster began with
+	}
+	return err
 }
 
 // compare returns an *Obstacle if the state doesn't have the digest want, unless that is zero.

@@ -173,18 +173,7 @@ func latestState(ctx context.Context, dir string, folder *storage.Stopped, befor
 // firstEntryAt returns the index of the first entry in folder that was appended at or after moment, or 0. hasEarlier
 // reports whether there is an entry before that one.
 func firstEntryAt(ctx context.Context, folder *storage.Stopped, moment time.Time) (index uint64, hasEarlier bool, err error) {
-	// Go back to the oldest snapshot that the log continues.
-	limit := uint64(math.MaxUint64)
-	for begin, _ := folder.BeginBefore(limit); ; {
-		older, exists := folder.BeginBefore(begin)
-		if !exists || !folder.Continues() {
-			break
-		}
-		limit = begin
-		begin = older
-	}
-	folder.BeginBefore(limit)
-
+	beginAtOldest(folder)
 	search := crossings{moment: moment}
 	err = folder.ReadEntries(ctx, func(entry *raft.Log) error {
 		search.add(entry.Index, entry.AppendedAt)
@@ -195,4 +184,18 @@ func firstEntryAt(ctx context.Context, folder *storage.Stopped, moment time.Time
 	}
 	index, err = search.only()
 	return index, search.lastEarlier != 0, err
+}
+
+// beginAtOldest makes folder read from the oldest snapshot that its log continues.
+func beginAtOldest(folder *storage.Stopped) {
+	limit := uint64(math.MaxUint64)
+	for begin, _ := folder.BeginBefore(limit); ; {
+		older, exists := folder.BeginBefore(begin)
+		if !exists || !folder.Continues() {
+			break
+		}
+		limit = begin
+		begin = older
+	}
+	folder.BeginBefore(limit)
 }

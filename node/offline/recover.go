@@ -38,8 +38,8 @@ type Recovered struct {
 // Raft snapshot and the log entries after it. No majority has confirmed that state: later operations may be missing,
 // and the last ones may never have been acknowledged.
 //
-// If before is not 0, Recover leaves out the entries from that index on. It describes them in Recovered.Notes, and also
-// each of the following problems, which it works around:
+// If before is not 0, Recover leaves out the entries from that index on, but lists their revocations and erasures in
+// the backup. It describes those entries in Recovered.Notes, and also each of the following problems, which it works around:
 //
 //   - City logs and history segments that are missing or damaged are left out.
 //   - If a bug has oversold an event or a category, its capacity is raised.
@@ -52,16 +52,24 @@ type Recovered struct {
 // Recover changes nothing in dir, and checks the state before it writes anything. It needs enough memory for the whole
 // state. It leaves a goroutine behind only if applying an entry hangs.
 func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Recovered, error) {
-	return recoverDirectory(ctx, dir, before, false, to)
+	return recoverDirectory(ctx, Request{DataDir: dir}, before, to)
 }
 
-// recoverDirectory is Recover with Request.KeepsSending.
-func recoverDirectory(ctx context.Context, dir string, before uint64, keepsSending bool, to io.Writer) (Recovered, error) {
+// recoverDirectory is Recover with the options of request. before replaces request.Before.
+func recoverDirectory(ctx context.Context, request Request, before uint64, to io.Writer) (Recovered, error) {
+	dir := request.DataDir
 	if storage.IsLegacy(dir) && before != 0 {
 		return Recovered{}, legacyCutError(dir)
 	}
 	if storage.IsLegacy(dir) {
 		return recoverLegacy(ctx, dir, to)
+	}
+
+	var sequel fsm.Sequel
+	var doubts []string
+	if before != 0 && !request.ForgetsLater {
+		sequel, doubts = SequelIn(ctx, dir)
+		sequel.IsSameLog = true
 	}
 
 	folder, err := storage.OpenStopped(ctx, dir)
@@ -88,7 +96,7 @@ func recoverDirectory(ctx context.Context, dir string, before uint64, keepsSendi
 	}
 	defer r.close()
 
-	notes := slices.Concat(folder.Notes, r.raised)
+	notes := slices.Concat(folder.Notes, r.raised, doubts)
 	if r.former.check() != nil {
 		notes = append(notes, "this state was broken by a different binary, so acknowledged orders may be missing, "+
 			"and tickets may have different codes: recover with that binary instead, if you still have it")
@@ -121,9 +129,10 @@ func recoverDirectory(ctx context.Context, dir string, before uint64, keepsSendi
 		notes = append(notes, "if you have a backup with a higher sequence number, or another node's data directory, "+
 			"use that instead")
 	}
-	if keepsSending {
+	if request.KeepsSending {
 		r.machine.HandOverOutbox()
 	}
+	r.later = r.machine.Missed(&sequel)
 	return r.finish(ctx, r.machine.Snapshot(), notes, to)
 }
 
@@ -184,6 +193,8 @@ func describeState(state *fsm.Snapshot, notes []string) Recovered {
 // or damaged history.
 func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []string, to io.Writer) (Recovered, error) {
 	recovered := describeState(state, notes)
+	recovered.Head.Later = r.later
+	recovered.Head.Parts = recovered.Head.Parts || !r.later.IsEmpty()
 	history := backup.HistoryOf(state)
 	for _, file := range r.logs {
 		isDropped := slices.ContainsFunc(history.Level1, func(l cluster.Level1Log) bool {
@@ -214,9 +225,10 @@ type recovery struct {
 	refusals refusals.Notes // the commands that the replay has to skip
 	logs     []*recordFile  // the city logs of feature level 1, in the order of the cities
 	segments segmentFiles
-	raised   []string   // notes on the capacities that were raised because they were oversold
-	breach   error      // an invariant that is violated even after that, or nil
-	former   *formerRun // nil unless another binary has recorded a breach
+	raised   []string      // notes on the capacities that were raised because they were oversold
+	breach   error         // an invariant that is violated even after that, or nil
+	former   *formerRun    // nil unless another binary has recorded a breach
+	later    fsm.CarryOver // for the header of the backup
 }
 
 // openLogs opens the level-1 city logs, except those that the state marks as trimmed or lost.

@@ -19,6 +19,7 @@ type Request struct {
 	Before       Cut
 	FindSpans    bool // replay the whole log archive, for Details.Spans
 	KeepsSending bool // with DataDir: the backup replaces its cluster immediately, so restoring it does not pause email
+	ForgetsLater bool // the backup doesn't list the revocations and erasures that follow its state
 }
 
 // Cut says which entries to leave out. The zero Cut leaves out none.

@@ -2,14 +2,18 @@ package offline
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"dems"
 	"dems/backup"
+	"dems/fsm"
 	"dems/internal/feature"
+	"dems/internal/stored/segment"
 	"dems/node/internal/history"
 	"dems/node/storage"
 )
@@ -17,12 +21,9 @@ import (
 // readBuffer is how many bytes of a backup are read from the disk at once.
 const readBuffer = 1 << 20
 
-// Restore fills dir, the data directory for a node of a new cluster, from a backup, and describes what it has restored.
-// dir must be empty or not exist. Restoring is atomic: even after an error, a node never starts with only part of the
-// backup. If cities is not empty, it must match the cities of the backup.
-//
-// Restore reads the backup twice, because it checks everything, as a starting node does, before it writes anything. It
-// needs enough memory for the whole state.
+// Restore fills dir, the data directory for a node of a new cluster, with exactly the state and the history of a backup,
+// and describes what it has restored. It is backup.Inspect, Unpack and Finish, without Amend. It needs enough memory for
+// the whole state.
 func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Contents, error) {
 	source, err := rewind(ctx, from)
 	if err != nil {
@@ -33,28 +34,106 @@ func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir st
 	if err != nil {
 		return backup.Contents{}, err
 	}
-	return RestoreInspected(ctx, from, contents, cities, dir)
+	unpacked, err := Unpack(ctx, from, contents, cities, dir)
+	if err != nil {
+		return backup.Contents{}, err
+	}
+	return unpacked.Contents, unpacked.Finish()
 }
 
-// RestoreInspected is like Restore, but skips the check of the backup, and therefore needs little memory.
+// Unpacked is a data directory that holds a backup, but in which no node can start yet. The caller must call Finish or
+// Abort. Restoring is atomic: even after an error, a node never starts with only part of the backup.
+type Unpacked struct {
+	*storage.Restoration
+	Contents backup.Contents
+
+	dir  string
+	from io.ReadSeeker
+}
+
+// Unpack copies the backup in from into dir, which must be empty or not exist. If cities is not empty, it must match the
+// cities of the backup. It needs little memory.
+//
 // contents must be the result of backup.Inspect or backup.InspectAny for the same backup, and contents.Newer must be
 // false. InspectAny doesn't check the state's invariants, so with its result a node may later refuse to start in dir.
-func RestoreInspected(ctx context.Context, from io.ReadSeeker, contents backup.Contents, cities dems.Cities,
-	dir string) (backup.Contents, error) {
+func Unpack(ctx context.Context, from io.ReadSeeker, contents backup.Contents, cities dems.Cities, dir string) (*Unpacked, error) {
 	head := &contents.Head
 	if len(cities) > 0 && cities.String() != head.Cities.String() {
-		return backup.Contents{}, fmt.Errorf("the backup is of a cluster with the cities %s, not %s: a restore cannot "+
+		return nil, fmt.Errorf("the backup is of a cluster with the cities %s, not %s: a restore cannot "+
 			"change the cities", head.Cities, cities)
 	}
 
 	restoration, err := storage.BeginRestore(ctx, dir, head.ID, head.Cities)
 	if err != nil {
-		return backup.Contents{}, err
+		return nil, err
 	}
 	if err := fill(ctx, restoration, dir, from, &contents); err != nil {
-		return backup.Contents{}, errors.Join(err, restoration.Abort())
+		return nil, errors.Join(err, restoration.Abort())
 	}
-	return contents, restoration.Finish()
+	return &Unpacked{Restoration: restoration, Contents: contents, dir: dir, from: from}, nil
+}
+
+// Amendment says how Amend changes a backup's state.
+type Amendment struct {
+	Later   fsm.CarryOver // normally that of the backup's header
+	Sequels []*fsm.Sequel // show additional revocations and erasures
+	Seed    [16]byte      // see fsm.Machine.Amend; it must be the same for all initial nodes of a cluster
+}
+
+// Amended is the result of Amend.
+type Amended struct {
+	Carried   fsm.CarryOver // what was applied
+	IsChanged bool          // the directory no longer has exactly the backup's state
+}
+
+// Amend applies later revocations and erasures to the unpacked state, and skips ticket numbers if the new cluster
+// wouldn't. The erased contacts are then in no file of the directory. If there may be anything to do, it needs enough
+// memory for the whole state.
+func (u *Unpacked) Amend(ctx context.Context, amendment Amendment) (Amended, error) {
+	sequels := slices.DeleteFunc(slices.Clone(amendment.Sequels), (*fsm.Sequel).IsEmpty)
+	if amendment.Later.IsEmpty() && len(sequels) == 0 && fsm.SkipsNumbersItself(u.Contents.Level) {
+		return Amended{}, nil
+	}
+
+	machine, err := u.loadState(ctx)
+	if err != nil {
+		return Amended{}, err
+	}
+	carried := machine.Outstanding(amendment.Later.With(machine.Missed(sequels...)))
+	applied, err := machine.Amend(carried, amendment.Seed)
+	if err != nil || machine.BackupID() == u.Contents.Head.ID {
+		return Amended{}, err
+	}
+	if err := cmp.Or(machine.CheckInvariants(), ctx.Err()); err != nil {
+		return Amended{}, err
+	}
+
+	for _, sealed := range applied.Sealed {
+		if err := history.WriteFile(u.dir, sealed.Segment, segment.Pack(sealed.Facts)); err != nil {
+			return Amended{}, err
+		}
+	}
+	err = u.ReplaceState(machine.BackupID(), func(w io.Writer) error {
+		_, err := machine.Snapshot().WriteTo(w)
+		return err
+	})
+	return Amended{Carried: carried, IsChanged: true}, err
+}
+
+func (u *Unpacked) loadState(ctx context.Context) (*fsm.Machine, error) {
+	source, err := rewind(ctx, u.from)
+	if err != nil {
+		return nil, err
+	}
+	r, err := backup.NewReader(source)
+	if err != nil {
+		return nil, err
+	}
+	machine, err := readState(r)
+	if err != nil {
+		return nil, err
+	}
+	return machine, u.Contents.Head.Describes(machine.BackupID(), machine.Logs())
 }
 
 // rewind returns a buffered reader for the backup in from, starting at its first byte.

@@ -85,6 +85,15 @@ func readRestoration(dir string) (*restoration, error) {
 	return r, nil
 }
 
+// IsRestored reports whether dir is the data directory of a node whose cluster was restored from a backup.
+func IsRestored(dir string) bool {
+	marker, _, _ := readMarker(dir) // a node with a damaged marker doesn't start
+	return marker.Backup != cluster.BackupID{} || exists(filepath.Join(dir, restoredFile))
+}
+
+// Origin returns the backup that the cluster was restored from, or the zero ID.
+func (s *Stopped) Origin() cluster.BackupID { return s.backup }
+
 // restoreAgain is the advice for an unusable restored directory. It is safe only if no cluster has used the directory.
 const restoreAgain = "move the directory away, and restore the backup again"
 
@@ -200,6 +209,16 @@ func (r *Restoration) State(write func(io.Writer) error) error {
 		return fmt.Errorf("restore into data directory %s: %w", r.dir, err)
 	}
 	return nil
+}
+
+// ReplaceState is like State, but replaces the stored state with another one of the same feature level, which has id.
+func (r *Restoration) ReplaceState(id cluster.BackupID, write func(io.Writer) error) error {
+	snapshots := filepath.Join(r.dir, snapshotFolder)
+	r.backup = id
+	if err := errors.Join(os.RemoveAll(snapshots), os.Mkdir(snapshots, 0o700), r.mark()); err != nil {
+		return fmt.Errorf("restore into data directory %s: %w", r.dir, err)
+	}
+	return r.State(write)
 }
 
 // Records appends lines to the log of city. They must be whole city log records from feature level 1. Records must be

@@ -160,7 +160,8 @@ func startYear(t testing.TB, tickets, nodes int) string {
 		harness.MustSucceed(t, exec.Command(harness.Demsd(), "restore", "--from", backup.Name(), "--data-dir", filepath.Join(directory, name)).Run())
 	}
 
-	command := exec.Command(harness.Demsd(), "dev", "--data-dir", directory, "--listen", "127.0.0.1:0", "--nodes", fmt.Sprint(nodes))
+	command := exec.Command(harness.Demsd(), "dev", "--data-dir", directory, "--listen", "127.0.0.1:0", "--nodes", fmt.Sprint(nodes),
+		"--auth=false")
 	dev, url, err := launch.Ready(t.Context(), command)
 	harness.MustSucceed(t, err)
 	t.Cleanup(func() { harness.MustSucceed(t, dev.End(syscall.SIGTERM)) })

@@ -192,7 +192,7 @@ func testLifeOfAServer(t *testing.T, file string) {
 	d = newDebian(t, file, d.root+newest, d.root+"/root/ticket.txt")
 	d.useAuthority(authority)
 	d.run(blocks[installStep] + blocks[setUpStep])
-	t.Log(d.run("demsd restore --in-place --from dems-*.backup", "valid again"))
+	t.Log(d.run("demsd restore --in-place --from dems-*.backup", "is undone"))
 	d.run("demsctl --user BRSM:maria event list", events)
 	// A ticket code has 26 characters.
 	d.run("grep -oE '[A-Z0-9]{26}' ticket.txt | demsctl --user BRSD:front check-in play/BRS:hamlet", "ADMIT")
@@ -297,19 +297,19 @@ func testObstacles(t *testing.T, file string) {
 		d.expectFailure("demsd restore --in-place --from mistyped.backup", "no such file")
 		d.expectFailure("demsd restore --in-place --from cut.backup", "truncated")
 		onAFullDisk(func() {
-			d.expectFailure("demsd restore --in-place --from empty.backup", "no space left on device\nNothing was changed")
+			d.expectFailure("demsd restore --in-place --allow-empty --from empty.backup", "no space left on device\nNothing was changed")
 			d.expectFailure(backUp, "no space left")
 		})
 
 		// Without its key, the node keeps crashing. The restore must notice that early: its own timeout is longer than
 		// the test allows a script.
 		d.run("chmod g-r /etc/dems/pki/n1.key")
-		d.expectFailure("demsd restore --in-place --from empty.backup", "permission denied")
+		d.expectFailure("demsd restore --in-place --allow-empty --from empty.backup", "permission denied")
 		d.run("chmod g+r /etc/dems/pki/n1.key")
 		d.await(showsHamlet)
 
 		d.run("mount --bind /var/lib/dems /var/lib/dems")
-		d.expectUnchanged(listServers, func() { d.expectFailure("demsd restore --in-place --from empty.backup", "mount point") })
+		d.expectUnchanged(listServers, func() { d.expectFailure("demsd restore --in-place --allow-empty --from empty.backup", "mount point") })
 	})
 	d.run(scriptWith(t, "restore.md", "/var/lib/dems/data")) // moves the data into a subdirectory of the mount point
 	d.await(showsHamlet)

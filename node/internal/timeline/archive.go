@@ -93,7 +93,8 @@ func Scan(ctx context.Context, paths []string, backups []Backup) (*Archive, erro
 func (h *History) adoptOrigin(backups []Backup) {
 	for _, backup := range backups {
 		isOldest := len(h.Backups) == 0 || backup.ID.Index <= h.Backups[0].ID.Index
-		if len(h.Parts) > 0 && backup.Cluster != h.Cluster && backup.ID.Index == h.Parts[0].After && isOldest {
+		isAdjacent := len(h.Parts) > 0 && (backup.ID.Index == h.Parts[0].After || backup.IsAmended && backup.ID.Index+1 == h.Parts[0].After)
+		if isAdjacent && backup.Cluster != h.Cluster && isOldest {
 			h.Backups = slices.Insert(h.Backups, 0, backup)
 		}
 	}

@@ -22,6 +22,8 @@ type Backup struct {
 	ID      cluster.BackupID
 	Cluster cluster.ID
 	At      time.Time // roughly when it was taken
+
+	IsAmended bool // demsd restore changes its state by default, which takes the next index
 }
 
 // Part is what a history takes from one file: the entries from After+1 to Last.

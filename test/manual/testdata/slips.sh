@@ -39,10 +39,16 @@ sed -i /=wrong/d /etc/dems/node.conf
 eventually again
 prints later demsctl --user BRSC:2 schedule -o json
 
-# One that succeeds names the revocation that it undoes, and a way back that works.
+# One that succeeds keeps the later revocation and erasure, and names a way back that works.
+demsctl --user BRSM:maria contact put BRSC:1 --name 'Erica Erased'
+demsctl snapshot save contact.backup
+demsctl --user BRSM:maria contact erase BRSC:1
+door=$(demsctl token --user BRSD:front)
 demsctl revoke BRSD:front
-demsd restore --in-place --from practice.backup | tee restored
-grep -q 'demsctl revoke BRSD:front' restored
+demsd restore --in-place --from contact.backup | tee restored
+grep -q 'later revocations: 1; later erasures: 1' restored
+prints 401 answer_to "$door"
+if grep -r 'Erica Erased' /var/lib/dems; then false; fi
 grep -q 'BRS=Bristol. Events: 1.' restored
 grep -rq later /var/lib/dems.before-*/logs
 if prints later demsctl --user BRSC:2 schedule -o json; then false; fi
@@ -75,8 +81,9 @@ prints 'restore-1 is left over from an interrupted.*restore-2 contains the data'
 # Backups and restores need no valid certificate.
 sed -i /^DEMS_CA_FILE/d /etc/dems/demsctl.conf
 systemctl start dems-backup
-demsd restore --in-place --from "$(ls /var/backups/dems/* | head -1)" | tee restored
-grep -q 'this backup is empty' restored
+empty=$(ls /var/backups/dems/* | head -1)
+refused 'this backup is empty' demsd restore --in-place --from "$empty"
+prints 'Events: 0' demsd restore --in-place --from "$empty" --allow-empty
 
 # A server without its data opens no empty box office, unless it is told to. Then it may have another city.
 systemctl stop dems-frontend dems-node

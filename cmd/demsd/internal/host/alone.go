@@ -179,7 +179,7 @@ func (h *Host) GoAlone(ctx context.Context, othersStopped bool, rebuild func(for
 	if err != nil {
 		return nil, errors.Join(err, resume())
 	}
-	restored, err := h.replaceFolder(ctx, c, func(spare string) error { return rebuild(dir, spare) })
+	restored, err := h.replaceFolder(ctx, c, FillFunc(func(spare string) error { return rebuild(dir, spare) }))
 	if restored == nil {
 		err = errors.Join(err, resume())
 	}

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"syscall"
 
-	"dems/client"
 	"dems/cluster"
 	"dems/internal/stored/durable"
 	"dems/node/storage"
@@ -19,21 +18,37 @@ import (
 
 // Restored describes a server after Restore or GoAlone. Dir is its data directory.
 type Restored struct {
-	Dir     string
-	Former  string   // the directory with the previous data; "" if there was none
-	Revived []string // the users and servers whose revocation is undone, if the previous cluster could list them
+	Dir    string
+	Former string // the directory with the previous data; "" if there was none
 
 	Leftovers []string         // a sentence about each directory that earlier runs have left
 	Others    []cluster.NodeID // the other members of the previous cluster
 	Published []string         // the domain's addresses in DNS, if they still seem to include those of Others
 }
 
-// Restore replaces the node's data directory with a new one, into which fill restores a backup. The services keep
-// running until fill has returned.
+// Filler creates the new data directory of a restore, in two steps.
+type Filler interface {
+	// Fill does most of the work in the empty directory dir, while the services may still be running.
+	Fill(dir string) error
+	// Finish completes that directory once the services have stopped, and the previous data in former can't change any
+	// more. revoked has the revocations that the previous cluster last reported, in case former is lost or damaged.
+	Finish(former string, revoked []cluster.Revocation) error
+}
+
+// FillFunc is a Filler that needs no second step.
+type FillFunc func(dir string) error
+
+// Fill implements Filler.
+func (f FillFunc) Fill(dir string) error { return f(dir) }
+
+// Finish implements Filler.
+func (FillFunc) Finish(string, []cluster.Revocation) error { return nil }
+
+// Restore replaces the node's data directory with a new one, into which filler restores a backup.
 //
 // If the first result is nil, the restore has failed, and the node keeps its previous data. If both results are not
 // nil, the data was restored, and the error concerns the front end.
-func (h *Host) Restore(ctx context.Context, othersStopped bool, fill func(dir string) error) (*Restored, error) {
+func (h *Host) Restore(ctx context.Context, othersStopped bool, filler Filler) (*Restored, error) {
 	lock, err := h.lockMachine(ctx)
 	if err != nil {
 		return nil, err
@@ -47,12 +62,12 @@ func (h *Host) Restore(ctx context.Context, othersStopped bool, fill func(dir st
 	if err := h.checkOthersStopped(ctx, c, othersStopped); err != nil {
 		return nil, unchanged(err)
 	}
-	return h.replaceFolder(ctx, c, fill)
+	return h.replaceFolder(ctx, c, filler)
 }
 
 // replaceFolder implements Restore, once the caller has locked the machine and checked that the other servers are
 // stopped.
-func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir string) error) (*Restored, error) {
+func (h *Host) replaceFolder(ctx context.Context, c *config, filler Filler) (*Restored, error) {
 	others := h.membership(c).Others()
 	restored := &Restored{
 		Leftovers: describeLeftovers(realPath(h.dataFolder(c))), Others: slices.Sorted(maps.Keys(others)),
@@ -62,7 +77,7 @@ func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir strin
 	if err != nil {
 		return nil, unchanged(err)
 	}
-	if err = fill(spare); err == nil {
+	if err = filler.Fill(spare); err == nil {
 		err = h.dropOtherNodes(c)
 	}
 	if err != nil {
@@ -73,7 +88,7 @@ func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir strin
 	if len(restored.Others) == 0 { // with the other servers stopped, no majority could respond
 		revoked = h.formerRevocations(ctx, c)
 	}
-	if err := h.switchFolder(ctx, c, dir, spare); err != nil {
+	if err := h.switchFolder(ctx, c, dir, spare, func() error { return filler.Finish(dir, revoked) }); err != nil {
 		return nil, err
 	}
 
@@ -86,16 +101,18 @@ func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir strin
 			return restored, err
 		}
 	}
-	restored.Revived, err = h.undoneRevocations(ctx, c, revoked)
-	return restored, err
+	return restored, h.awaitRestored(ctx, c)
 }
 
-// switchFolder swaps the directories dir and spare, and starts the node with the new data. If that fails, it swaps them
-// back, deletes the new data, and restarts the services. The front end stays stopped in between, so swapping back
-// cannot lose a write.
-func (h *Host) switchFolder(ctx context.Context, c *config, dir, spare string) error {
+// switchFolder stops the services, calls finish, swaps the directories dir and spare, and starts the node with the new
+// data. If that fails, it swaps them back, deletes the new data, and restarts the services. The front end stays stopped
+// in between, so swapping back cannot lose a write.
+func (h *Host) switchFolder(ctx context.Context, c *config, dir, spare string, finish func() error) error {
 	uninterruptible := context.WithoutCancel(ctx) // an interruption must not leave the services stopped
 	resume, err := h.pause(ctx)
+	if err == nil {
+		err = finish()
+	}
 	if err == nil {
 		err = h.stopAndExchange(uninterruptible, dir, spare)
 	}
@@ -178,29 +195,24 @@ func (h *Host) formerRevocations(ctx context.Context, c *config) []cluster.Revoc
 	return list.Revocations
 }
 
-// undoneRevocations waits for the front end, and returns the subjects of the revocations in former that the restored
-// cluster does not have.
-func (h *Host) undoneRevocations(ctx context.Context, c *config, former []cluster.Revocation) (subjects []string, err error) {
+// awaitRestored waits until the front end reads from the restored cluster.
+func (h *Host) awaitRestored(ctx context.Context, c *config) error {
 	api, err := h.connect(c, bySocket)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer api.Close()
 
-	var list *client.RevocationList
-	err = h.await(ctx, frontEndUnit, func(ctx context.Context) (err error) {
-		list, err = api.Revocations(ctx)
+	return h.await(ctx, frontEndUnit, func(ctx context.Context) error {
+		_, err := api.Revocations(ctx)
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
+}
 
-	for _, old := range former {
-		covers := func(r cluster.Revocation) bool { return r.Subject == old.Subject && !r.Before.Before(old.Before) }
-		if !slices.ContainsFunc(list.Revocations, covers) {
-			subjects = append(subjects, old.Subject)
-		}
+// SaveBackup runs the hourly backup job now, and waits for it.
+func (h *Host) SaveBackup(ctx context.Context) error {
+	if err := h.systemctl(ctx, "start", backupUnit); err != nil {
+		return h.withLog(ctx, backupUnit, errBackup)
 	}
-	return subjects, nil
+	return nil
 }

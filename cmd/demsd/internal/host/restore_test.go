@@ -27,7 +27,7 @@ func TestRestoreReplacesDeletedData(t *testing.T) {
 			startedWithBackup = exists(dir+"/rescued") && !exists(dir+"/node.json")
 			return nil
 		}
-		restored, err := s.Restore(t.Context(), false, func(dir string) error { return os.WriteFile(dir+"/rescued", nil, 0o600) })
+		restored, err := s.Restore(t.Context(), false, FillFunc(func(dir string) error { return os.WriteFile(dir+"/rescued", nil, 0o600) }))
 		s.must(err)
 
 		keepsRest := exists(restored.Former + "/node.json")

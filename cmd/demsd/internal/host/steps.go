@@ -53,8 +53,5 @@ func (h *Host) startJobs(ctx context.Context) error {
 	if err := h.systemctl(ctx, "restart", archiveUnit); err != nil {
 		return err
 	}
-	if err := h.systemctl(ctx, "start", backupUnit); err != nil {
-		return h.withLog(ctx, backupUnit, errBackup)
-	}
-	return nil
+	return h.SaveBackup(ctx)
 }

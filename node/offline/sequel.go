@@ -1,0 +1,117 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"runtime/debug"
+
+	"dems/cluster"
+	"dems/fsm"
+	"dems/internal/stored/logfile"
+	"dems/node/internal/timeline"
+	"dems/node/storage"
+
+	"github.com/hashicorp/raft"
+)
+
+// The functions in this file find the revocations and erasures in data that a restore discards. That data is often
+// damaged, or has an entry that triggers a bug. So they take what they can get, and execute as few entries as possible.
+
+// SequelIn reads the revocations and erasures in dir, the data directory of a stopped node. doubts has a note for the
+// operator if some may be missing. It needs enough memory for the whole state, which it has released when it returns.
+func SequelIn(ctx context.Context, dir string) (sequel fsm.Sequel, doubts []string) {
+	defer debug.FreeOSMemory()
+	if storage.IsLegacy(dir) { // that version had neither revocations nor contacts
+		return sequel, nil
+	}
+
+	err := readSequel(ctx, dir, &sequel)
+	if err != nil && !errors.Is(err, storage.ErrNoData) && !errors.Is(err, fs.ErrNotExist) {
+		doubts = []string{describeDoubt(err)}
+	}
+	return sequel, doubts
+}
+
+func describeDoubt(cause error) string {
+	return fmt.Sprintf("some later revocations and erasures may be unknown, so repeat any that are missing: %v", cause)
+}
+
+func readSequel(ctx context.Context, dir string, sequel *fsm.Sequel) error {
+	folder, err := storage.OpenStopped(ctx, dir)
+	if err != nil {
+		return err
+	}
+	defer folder.Close() // only read
+
+	sequel.Origin = folder.Origin().Index
+	if topology, err := storage.StoredTopology(dir); err == nil {
+		sequel.Cluster = topology.Cluster
+	}
+	add := func(entry *raft.Log) error {
+		if entry.Type == raft.LogCommand {
+			sequel.AddEntry(entry.Index, entry.Data)
+		}
+		return nil
+	}
+	beginAtOldest(folder)
+	unread := folder.ReadEntries(ctx, add)
+	if loss := folder.Loss(); loss != nil {
+		unread = errors.Join(unread, errors.New(loss.Finding))
+		for _, entry := range loss.Intact {
+			_ = add(entry) // never fails
+		}
+	}
+
+	newest, _ := folder.BeginBefore(math.MaxUint64)
+	machine, err := latestState(ctx, dir, folder, max(newest, sequel.Needs())+1)
+	if err == nil {
+		sequel.SetState(machine)
+	}
+	return errors.Join(unread, err)
+}
+
+// findSequels reads the revocations and erasures that follow the entry at goal, in a.history and in a.sequels.
+func (a *archive) findSequels(ctx context.Context, goal uint64) (sequels []*fsm.Sequel) {
+	defer debug.FreeOSMemory()
+	if goal < a.end() {
+		sequels = append(sequels, a.sequelIn(ctx, a.history, goal+1))
+	}
+	for _, h := range a.sequels {
+		sequels = append(sequels, a.sequelIn(ctx, h, 0))
+	}
+	return sequels
+}
+
+// sequelIn reads the log of h from the index first on, and its newest backup, which covers any gaps before it.
+func (a *archive) sequelIn(ctx context.Context, h *timeline.History, first uint64) *fsm.Sequel {
+	sequel := &fsm.Sequel{Cluster: h.Cluster, Origin: originOf(ctx, h).Index, IsSameLog: h == a.history}
+	err := h.Read(ctx, first, func(entry *logfile.Entry, _ cluster.Digest) error {
+		if raft.LogType(entry.Type) == raft.LogCommand {
+			sequel.AddEntry(entry.Index, entry.Data)
+		}
+		return nil
+	})
+	if err != nil {
+		a.note("%s", describeDoubt(err))
+	}
+	if len(h.Backups) == 0 {
+		return sequel
+	}
+
+	goal := max(h.Backups[len(h.Backups)-1].ID.Index, sequel.Needs())
+	scratch := &archive{history: h, unusable: a.unusable}
+	r, err := scratch.rebuild(ctx, goal)
+	if obstacle, found := errors.AsType[*Obstacle](err); found {
+		a.note("%s", describeDoubt(err))
+		r, err = scratch.rebuild(ctx, obstacle.Before-1)
+	}
+	if err != nil {
+		a.note("%s", describeDoubt(err))
+		return sequel
+	}
+	sequel.SetState(r.machine)
+	return sequel
+}
