@@ -92,7 +92,7 @@ func (m *Machine) Amend(list CarryOver, seed [16]byte) (Applied, error) {
 	erased := m.contactsAt(list.Contacts)
 	if !SkipsNumbersItself(m.Level()) || slices.ContainsFunc(erased, m.hasOffer) {
 		m.startFromBackup()
-		m.skipTicketNumbers(slices.Concat(seed[:], digest[:]))
+		m.skipTicketNumbers(&cluster.Change{Secret: cluster.DigestOf(slices.Concat(seed[:], digest[:]))})
 	}
 
 	// Revocations come first, because the erasure of a revoked account keeps its sign-in codes void.

@@ -41,11 +41,11 @@ const (
 )
 
 // skipTicketNumbers moves the next ticket number beyond those that the previous cluster may have issued after the backup.
-// Otherwise, a shop that refunds such a lost ticket would cancel another customer's new one. The amount comes from secret.
-// If that is random, two clusters that are restored from one backup don't issue the same numbers either.
-func (m *Machine) skipTicketNumbers(secret []byte) {
+// Otherwise, a shop that refunds such a lost ticket would cancel another customer's new one. The amount comes from the
+// random secret of raise, so that two clusters that are restored from one backup don't issue the same numbers either.
+func (m *Machine) skipTicketNumbers(raise *cluster.Change) {
 	// Ticket numbers are public. The prefix keeps this hash apart from those that derive keys from the same secret.
-	derived := sha256.Sum256(append([]byte("skipped ticket numbers"), secret...))
+	derived := sha256.Sum256(append([]byte("skipped ticket numbers"), raise.Secret[:]...))
 	m.lastBooking += minSkippedNumbers + binary.BigEndian.Uint64(derived[:])%(maxSkippedNumbers-minSkippedNumbers+1)
 }
 

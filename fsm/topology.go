@@ -133,7 +133,7 @@ func (m *Machine) raise(change *cluster.Change) (done, refused string) {
 
 	// Only a restored cluster has a level above 1 before it has an ID.
 	if needsID && feature.Has(m.Level(), feature.SkippedNumbers) {
-		m.skipTicketNumbers(change.Secret[:])
+		m.skipTicketNumbers(change)
 	}
 
 	next.Level = max(change.Level, m.Level()) // a restored cluster keeps at least the level of its backup
