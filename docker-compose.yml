@@ -1,5 +1,5 @@
-# A DEMS cluster of three nodes and one front end. Start it with `make up`, or with `docker compose up -d` if you don't
-# have Go. It works with Compose 1.29 and later. See docs/operating/containers.md, which also covers backups.
+# A DEMS cluster of three nodes and one front end, with backups. Start it with `make up`, or with `docker compose up -d`
+# if you don't have Go. It works with Compose 1.29 and later. See docs/operating/containers.md.
 #
 # DEMS_PORT sets the front end's port on this machine (default 8080).
 # The profile "second" adds another front end, fe2, on DEMS_PORT_2 (default 8081).
@@ -44,6 +44,7 @@ x-node-environment: &node-environment
   DEMSD_PEERS: n1=n1:7000,n2=n2:7000,n3=n3:7000
   DEMSD_IDLE_WHEN_REMOVED: "true" # if a removed node exited, Docker would keep restarting it
   DEMSD_DATA_DIR: /data
+  DEMSD_BACKUP_STAMP: /backup-status/succeeded
   DEMSD_ELECTION_TIMEOUT: "${DEMSD_ELECTION_TIMEOUT:-}"
   DEMSD_PKI_DIR: /pki
   DEMSD_ENABLE_FAULTS: "${DEMSD_ENABLE_FAULTS:-false}"
@@ -63,6 +64,7 @@ x-front-end-environment: &front-end-environment
   DEMSD_NODES: ${DEMS_NODES:-n1:7000,n2:7000,n3:7000}
   DEMSD_PKI_DIR: /pki
   DEMSD_ENABLE_FAULTS: "${DEMSD_ENABLE_FAULTS:-false}"
+  DEMSD_BACKUP_STAMP: /backup-status/succeeded
   DEMSD_PUBLIC_EVENTS: "${DEMSD_PUBLIC_EVENTS:-}"
   DEMSD_LANGUAGES: "${DEMSD_LANGUAGES:-}"
   DEMSD_SMTP: "${DEMSD_SMTP:-}"
@@ -80,6 +82,22 @@ x-front-end-environment: &front-end-environment
 x-mail-files:
   - &smtp-password "${DEMSD_SMTP_PASSWORD_FILE:-/dev/null}:${DEMSD_SMTP_PASSWORD_FILE:-/unset/smtp-password}:ro"
   - &smtp-ca "${DEMSD_SMTP_CA_FILE:-/dev/null}:${DEMSD_SMTP_CA_FILE:-/unset/smtp-ca}:ro"
+
+x-backup: &backup
+  <<: *server
+  entrypoint: [demsctl, --wait, snapshot]
+  working_dir: /backups
+  networks: [cluster] # which has no route to other machines
+  volumes: ["backups:/backups", "backup-status:/backup-status", "authority:/authority:ro"]
+  environment:
+    DEMS_ENDPOINTS: http://fe1:8080
+    NO_PROXY: fe1 # in case Docker is configured to give containers a proxy
+    DEMS_KEY: /authority/tokens.key # a token would expire, and the backups would stop
+    DEMSCTL_STAMP: /backup-status/succeeded
+    USER: backup # the name in the audit log
+
+# From this volume, the servers learn whether the backups work, and whether the cluster has lost anything that they saved.
+x-backup-status: &backup-status "backup-status:/backup-status:ro"
 
 services:
   # Creates missing certificates, renews those that expire soon, and then exits. Each server can read only its own private
@@ -104,44 +122,55 @@ services:
   n1:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n1}
-    volumes: ["n1:/data", "pki-n1:/pki:ro"]
+    volumes: ["n1:/data", "pki-n1:/pki:ro", *backup-status]
   n2:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n2}
-    volumes: ["n2:/data", "pki-n2:/pki:ro"]
+    volumes: ["n2:/data", "pki-n2:/pki:ro", *backup-status]
   n3:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n3}
-    volumes: ["n3:/data", "pki-n3:/pki:ro"]
+    volumes: ["n3:/data", "pki-n3:/pki:ro", *backup-status]
   n4:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n4, DEMSD_PEERS: "n1=n1:7000,n2=n2:7000,n3=n3:7000,n4=n4:7000"}
-    volumes: ["n4:/data", "pki-n4:/pki:ro"]
+    volumes: ["n4:/data", "pki-n4:/pki:ro", *backup-status]
     profiles: [n4]
   n5:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n5, DEMSD_PEERS: "n1=n1:7000,n2=n2:7000,n3=n3:7000,n4=n4:7000,n5=n5:7000"}
-    volumes: ["n5:/data", "pki-n5:/pki:ro"]
+    volumes: ["n5:/data", "pki-n5:/pki:ro", *backup-status]
     profiles: [n5]
 
   fe1:
     <<: *front-end
     environment: {<<: *front-end-environment, DEMSD_ID: fe1, DEMSD_URL: "http://127.0.0.1:${DEMS_PORT:-8080}"}
     ports: ["127.0.0.1:${DEMS_PORT:-8080}:8080"]
-    volumes: ["pki-fe1:/pki:ro", *smtp-password, *smtp-ca]
+    volumes: ["pki-fe1:/pki:ro", *backup-status, *smtp-password, *smtp-ca]
   fe2:
     <<: *front-end
     environment: {<<: *front-end-environment, DEMSD_ID: fe2, DEMSD_URL: "http://127.0.0.1:${DEMS_PORT_2:-8081}"}
     ports: ["127.0.0.1:${DEMS_PORT_2:-8081}:8080"]
-    volumes: ["pki-fe2:/pki:ro", *smtp-password, *smtp-ca]
+    volumes: ["pki-fe2:/pki:ro", *backup-status, *smtp-password, *smtp-ca]
     profiles: [second]
 
+  backup-log:
+    <<: *backup
+    command: [follow, log, --backups, full]
+    depends_on: [fe1]
+  backup:
+    <<: *backup
+    command: [rotate, full, --log-archive, log, --every, 1h]
+    depends_on: [backup-log] # the log has to begin before the first backup
+
 networks:
-  cluster: {internal: true} # the nodes can reach only each other and the front ends
+  cluster: {internal: true} # the nodes can reach only each other, the front ends and the backup services
   clients: {}
 
 volumes:
   authority: {}
+  backups: {}
+  backup-status: {}
   pki-n1: {}
   pki-n2: {}
   pki-n3: {}

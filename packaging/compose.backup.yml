@@ -1,38 +1,23 @@
-# Adds hourly and continuous backups to ../docker-compose.yml. See "Back up the cluster" in docs/operating/containers.md.
-# The backups are in a directory of this machine, so they survive the removal of Docker's volumes.
+# Keeps the backups of ../docker-compose.yml in a directory of this machine, where other programs can read them, and where
+# they survive the removal of all Docker volumes. See "Keep the backups in a directory" in docs/operating/containers.md.
 
 x-backup: &backup
-  image: ${DEMS_IMAGE:-dems}
-  pull_policy: never
-  entrypoint: [demsctl, --wait, snapshot]
   user: "${DEMS_BACKUP_USER:?set it to the UID:GID that owns dems-backups}"
-  working_dir: /backups
-  volumes: ["./dems-backups:/backups"]
-  networks: [clients]
+  volumes: ["./dems-backups:/backups", "./dems-backups/status:/backup-status"]
   environment:
-    DEMS_ENDPOINTS: http://fe1:8080
-    NO_PROXY: fe1 # in case Docker is configured to give containers a proxy
+    DEMS_KEY: "" # this user cannot read the token-signing key
     DEMS_TOKEN_FILE: token
-    DEMSCTL_STAMP: status/succeeded
-  restart: unless-stopped
-  read_only: true
-  cap_drop: [ALL]
-  security_opt: ["no-new-privileges:true"]
-  logging:
-    driver: json-file
-    options: {max-size: 10m, max-file: "3"}
+
+x-server: &server
+  volumes: ["./dems-backups/status:/backup-status:ro"]
 
 services:
-  backup-log:
-    <<: *backup
-    command: [follow, log, --backups, full]
-    depends_on: [fe1]
-  backup:
-    <<: *backup
-    command: [rotate, full, --log-archive, log, --every, 1h]
-    depends_on: [backup-log] # the log has to begin before the first backup
-
-  # The front end raises the alarm if either service stops working.
-  fe1:
-    environment: {DEMSD_BACKUP_STAMP: /backup-status/succeeded}
-    volumes: ["./dems-backups/status:/backup-status:ro"]
+  backup-log: *backup
+  backup: *backup
+  n1: *server
+  n2: *server
+  n3: *server
+  n4: *server
+  n5: *server
+  fe1: *server
+  fe2: *server

@@ -14,8 +14,12 @@ import (
 	"dems/internal/wait"
 )
 
-// backupRetryPause is the time until the next attempt of --every if the cluster has sent no backup.
-const backupRetryPause = time.Minute
+const (
+	// backupRetryPause is the time until the next attempt of --every if the cluster has sent no backup.
+	backupRetryPause = time.Minute
+	// clusterIDTimeout is how long the first backup of --every waits for a new cluster to get its ID.
+	clusterIDTimeout = time.Minute
+)
 
 // withEvery adds the flag --every to snapshot rotate. It does the work of the dems-backup timer in a container, which has
 // neither a scheduler nor a shell.
@@ -35,11 +39,26 @@ func withEvery(p *cli.Program, command *cobra.Command) *cobra.Command {
 		if p.Shared, err = connectForBackup(p, command); err != nil {
 			return err
 		}
+		awaitClusterID(command.Context(), p.Shared.ClusterStatus)
 		repeatBackup(command.Context(), p, *every, command.Flag("stamp").Value.String(),
 			func() error { return rotate(command, arguments) })
 		return nil
 	}
 	return command
+}
+
+// awaitClusterID waits for a new or restored cluster that has started together with this command. No log can continue a
+// backup without the ID, so nothing later could be recovered until the second backup.
+func awaitClusterID(ctx context.Context, status func(context.Context) (*client.ClusterView, error)) {
+	ctx, cancel := context.WithTimeout(ctx, clusterIDTimeout)
+	defer cancel()
+	for ctx.Err() == nil {
+		view, err := status(ctx)
+		if err == nil && !view.ID.IsZero() || err != nil && !cli.Passes(err) { // the backup reports that error
+			return
+		}
+		wait.For(ctx, time.Second)
+	}
 }
 
 // repeatBackup calls rotate at the interval every, until ctx is done.

@@ -39,3 +39,21 @@ func TestRepeatedBackupRetriesSoonAfterAnOutage(t *testing.T) {
 		}
 	})
 }
+
+func TestFirstBackupWaitsForTheClusterID(t *testing.T) {
+	for idAfter, want := range map[time.Duration]time.Duration{0: 0, 3 * time.Second: 3 * time.Second, time.Hour: clusterIDTimeout} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			awaitClusterID(t.Context(), func(context.Context) (*client.ClusterView, error) {
+				view := new(client.ClusterView)
+				if time.Since(began) >= idAfter {
+					view.ID[0] = 1
+				}
+				return view, nil
+			})
+			if got := time.Since(began); got != want {
+				t.Errorf("with an ID after %v, the backup waited %v, want %v", idAfter, got, want)
+			}
+		})
+	}
+}

@@ -251,6 +251,7 @@ func TestCompose(t *testing.T) {
 		{"health checks pass", checkHealth}, {"second front end", checkSecondFrontEnd},
 		{"leader killed", checkKilled}, {"leader paused", checkPaused}, {"leader disconnected", checkDisconnected},
 		{"a lost CA is reported and replaced", checkLostAuthority}, {"backups are taken and restored", checkBackups},
+		{"backups are kept in a directory", checkBackupsInDirectory},
 		{"down and up", checkDownAndUp}, {"the image has CA roots", checkRoots},
 		{"a node is added and another removed", checkAddAndRemove}, {"the image has current time zones", checkZones},
 	} {
