@@ -36,8 +36,8 @@ func (c *composeCluster) followManual(page, part string) {
 	c.T.Fatalf("%s has no example with %q", page, part)
 }
 
-// checkLostAuthority removes two volumes that no running container uses, as docker volume prune does: that of the CA,
-// and the certificates of the spare node n5. The next start must fail, and the manual must lead to a new CA.
+// checkLostAuthority removes two volumes, as docker volume prune does if no container uses them: that of the CA, and the
+// certificates of the spare node n5. The next start must fail, and the manual must lead to a new CA.
 func checkLostAuthority(t *testing.T, c *composeCluster) {
 	c.run("docker", "rm", "--force", c.container("pki"), c.container("backup"), c.container("backup-log"))
 	c.run("docker", "volume", "rm", c.project+"_authority", c.project+"_pki-n5")
