@@ -13,7 +13,7 @@ import (
 )
 
 // confirmPause separates the two reads of a proof. It is longer than a front end takes to notice that the cluster has
-// another ID or other voters.
+// another ID.
 const confirmPause = 2 * time.Second
 
 // Source is the part of a client that reads the log.
@@ -53,24 +53,29 @@ func IsLost(ctx context.Context, source Source, saved backupjob.Saved) (bool, er
 	return found == lost, err
 }
 
-// examine asks the cluster about saved. It believes a loss only if a second read shows it too, because a front end that
-// has not yet noticed a restore attributes the new cluster's log to the old one.
+// examine asks the cluster about saved. It believes a loss only after a second read, because a front end that has not yet
+// noticed a restore attributes the new cluster's log to the old one.
 func examine(ctx context.Context, source Source, saved backupjob.Saved) (finding, error) {
-	ask := func() (finding, error) {
-		next, err := readAfter(ctx, source, saved.Index)
-		if err != nil {
-			return undecided, err
-		}
-		return findingOf(saved, next), nil
+	first, err := readAfter(ctx, source, saved.Index)
+	if err != nil {
+		return undecided, err
+	}
+	if found := findingOf(saved, first); found != lost {
+		return found, nil
 	}
 
-	if found, err := ask(); found != lost {
-		return found, err
-	}
 	if !wait.For(ctx, confirmPause) {
 		return undecided, ctx.Err()
 	}
-	return ask()
+	second, err := readAfter(ctx, source, saved.Index)
+	switch {
+	case err != nil || second.Cluster != saved.Cluster:
+		return undecided, err
+	case findingOf(saved, second) == kept:
+		return kept, nil
+	}
+	// The second read need not show the loss itself. The log may have grown past a backup's index, which has no hash.
+	return lost, nil
 }
 
 func readAfter(ctx context.Context, source Source, index uint64) (*logfile.Range, error) {
@@ -93,7 +98,7 @@ func RecordLoss(stamp string, saved backupjob.Saved) error {
 
 	// If the time of saved is in the future, notInFuture would make an accepted loss look like a new one.
 	known, _ := backupjob.Rollback(stamp)
-	if known.Cluster == saved.Cluster && known.Index == saved.Index && known.Hash == saved.Hash && saved.Hash != (cluster.Digest{}) {
+	if known.Equal(saved) && saved.Hash != (cluster.Digest{}) {
 		return nil
 	}
 	return backupjob.NoteRollback(stamp, notInFuture(saved))

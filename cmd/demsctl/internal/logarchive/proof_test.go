@@ -32,7 +32,7 @@ func (w *world) expectProof(want backupjob.Saved) {
 }
 
 func isSame(a, b backupjob.Saved) bool {
-	return a.Cluster == b.Cluster && a.Index == b.Index && a.Hash == b.Hash && a.At.Equal(b.At)
+	return a.Equal(b) && a.At.Equal(b.At)
 }
 
 func (w *world) must(err error) {
@@ -183,7 +183,7 @@ func TestOutdatedFrontEndClearsNoProof(t *testing.T) {
 func TestNewestEntryStaysUntilItsLossIsRecorded(t *testing.T) {
 	inWorld(t, func(w *world) {
 		last := w.sellAndCopy(2)
-		obstacle := w.config.Stamp + backupjob.RollbackSuffix + ".tmp"
+		obstacle := w.config.Stamp + ".rolled-back.tmp"
 		w.must(os.MkdirAll(filepath.Join(obstacle, "not empty"), 0o700))
 		w.rollBackData(2)
 		time.Sleep(proofTime)
@@ -210,5 +210,14 @@ func TestLossFromAClockThatWasAheadCanBeAccepted(t *testing.T) {
 		}
 		w.must(RecordLoss(w.config.Stamp, last))
 		w.expectProof(first)
+	})
+}
+
+func TestBackupIsLostEvenIfTheLogPassesItBetweenTheReads(t *testing.T) {
+	inWorld(t, func(w *world) {
+		time.AfterFunc(confirmPause/2, func() { w.sell(9) })
+		if isLost, err := IsLost(w.t.Context(), w, backupjob.Saved{Cluster: w.id, Index: 5}); !isLost {
+			w.t.Errorf("the backup is not lost: %v", err)
+		}
 	})
 }
