@@ -306,7 +306,8 @@ var descriptions = [opCount]Description{
 		Permission: TicketHolder,
 		Effect:     Changes, // not Removes, because cancelling one seat frees little space
 		Level:      3,
-		Parameters: setOf(ParamTicket),
+		Parameters: setOf(ParamCustomerID, ParamTicket),
+		Optional:   setOf(ParamCustomerID),
 		Method:     "DELETE",
 		Path:       "/v1/tickets/{ticket}",
 		rules:      []Code{UnknownTicket, AlreadyCheckedIn},

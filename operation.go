@@ -231,8 +231,14 @@ func (c *Command) Extensions() ParameterSet {
 	if !c.PassedAt.IsZero() {
 		set = set.With(ParamPassedAt)
 	}
+	if c.ChecksHolder() {
+		set = set.With(ParamCustomerID)
+	}
 	return set
 }
+
+// ChecksHolder reports whether the command cancels a ticket only if it belongs to Customer.
+func (c *Command) ChecksHolder() bool { return c.Op == CancelTicket && c.Customer != UserID{} }
 
 // scanParameter returns the parameter that ScannedAt holds in the command.
 func (c *Command) scanParameter() Parameter {
@@ -329,6 +335,9 @@ func (c *Command) Advice(code Code) string {
 		return "Nothing was removed, because that would cancel paid tickets, or because the event has used tickets or is over. " +
 			"Use bookings=cancel to call the event off, bookings=rebook to move the bookings that can be moved and cancel the " +
 			"others, or bookings=archive for a past event."
+	case code == UnknownTicket && c.ChecksHolder():
+		return "That customer has no ticket with this number, so nothing was cancelled. The ticket may have been cancelled, " +
+			"replaced or transferred, or lost in a rollback."
 	case code == PreconditionFailed && c.OrderID != "":
 		return "The order does not match the request's precondition, so nothing was changed. Read the order again."
 	case code == PreconditionFailed && c.Version != 0:

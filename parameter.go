@@ -141,7 +141,7 @@ type parameterTable [field.LaterParameter + field.Later]parameterDescription
 // parameters is the table of parameters. docs/internals/adding-an-operation.md shows how to extend it.
 var parameters = withDetails(parameterTable{
 	0:                 {name: "unknown"},
-	ParamCustomerID:   {name: "customerID", code: InvalidUserID},
+	ParamCustomerID:   {name: "customerID", code: InvalidUserID, extends: feature.CheckedHolders},
 	ParamEventID:      {name: "eventID", code: InvalidEventID},
 	ParamEventType:    {name: "eventType", code: InvalidEventType},
 	ParamNewEventID:   {name: "newEventID", code: InvalidEventID},

@@ -33,6 +33,11 @@ type Ticket struct {
 	TicketType string `json:"ticketType,omitzero"` // such as Child
 }
 
+// HasTicketOfOther reports whether the result is about a ticket that belongs to someone other than customer.
+func (r *Result) HasTicketOfOther(customer UserID) bool {
+	return len(r.Tickets) > 0 && r.Tickets[0].Customer != customer
+}
+
 // TicketCode is the secret code that admits a ticket's holder. Never write it to a log. The zero TicketCode means no
 // code.
 type TicketCode [16]byte

@@ -144,6 +144,15 @@ func (c *Client) CancelTicket(ctx context.Context, ticket uint64) (*Result, erro
 	return c.Do(ctx, dems.Command{Op: dems.CancelTicket, Ticket: ticket})
 }
 
+// CancelTicketOf is like CancelTicket, but fails with UnknownTicket unless the ticket belongs to customer. Use it for a
+// ticket number that you have stored: after a rollback, that number can belong to somebody else.
+func (c *Client) CancelTicketOf(ctx context.Context, customer dems.UserID, ticket uint64) (*Result, error) {
+	if customer == (dems.UserID{}) { // Do would cancel anybody's ticket
+		return nil, refusal(dems.InvalidUserID)
+	}
+	return c.Do(ctx, dems.Command{Op: dems.CancelTicket, Customer: customer, Ticket: ticket})
+}
+
 // CheckIn checks in the ticket with the given code, which you can pass exactly as it was scanned or typed. If a ticket
 // is scanned several times, exactly one scan succeeds. The others fail with AlreadyCheckedIn, and have Error.CheckedIn
 // and Error.By set.

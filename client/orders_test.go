@@ -47,6 +47,8 @@ func TestRequestsOfOrders(t *testing.T) {
 		},
 		{sent(api.ListHolds(ctx, gala, 3, 5)), "GET /v1/events/play/TOR:gala/bookings?limit=5&after=3&state=held"},
 		{sent(api.CancelTicket(ctx, 812)), "DELETE /v1/tickets/812"},
+		{sent(api.CancelTicketOf(ctx, dems.UserID{City: dems.City{'T', 'O', 'R'}, Role: dems.Customer, Number: 7}, 812)),
+			"DELETE /v1/tickets/812?customerID=TORC0007"},
 		{sent(api.CheckIn(ctx, gala, strings.ToLower(code))), `POST /v1/events/play/TOR:gala/check-ins {"code":"` + code + `"}`},
 		{sent(api.UndoCheckIn(ctx, gala, 812)), "DELETE /v1/events/play/TOR:gala/check-ins/812"},
 	} {

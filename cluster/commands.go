@@ -62,7 +62,10 @@ func payloadFields(c *Codec, command *dems.Command) {
 func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	switch value := command.Field(p).(type) {
 	case *dems.UserID:
-		userFields(c, value, command.By.Name) // the customer is usually the user who sent the command
+		// The customer was added to cancelTicket later, so extensionFields handles it for that operation.
+		if command.Op != dems.CancelTicket {
+			userFields(c, value, command.By.Name) // the customer is usually the user who sent the command
+		}
 	case *dems.EventKey:
 		c.Event(value)
 	case *dems.BookingPolicy:
@@ -177,6 +180,7 @@ const (
 const (
 	seatTypesTag Tag = iota + 1
 	passedAtTag
+	holderTag
 )
 
 // CommandBytes returns an upper bound for the encoded size of a command.
@@ -252,6 +256,10 @@ func extensionFields(c *Codec, command *dems.Command) {
 	if list.Field(passedAtTag, !command.PassedAt.IsZero()) {
 		optionalTimeFields(c, &command.PassedAt)
 		c.Check(!command.PassedAt.IsZero(), "an empty passedAt")
+	}
+	if list.Field(holderTag, command.ChecksHolder()) {
+		c.User(&command.Customer)
+		c.Check(command.ChecksHolder(), "a ticket's holder that is empty, or is no extension")
 	}
 	list.End()
 

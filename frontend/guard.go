@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 
 	"dems"
@@ -50,7 +51,11 @@ func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
 	if !command.Op.Mutates() {
 		return g.reads.Read(ctx, command)
 	}
-	if err := g.level.Admit(ctx, &command); err != nil {
+	err := g.level.Admit(ctx, &command)
+	if command.ChecksHolder() && errors.Is(err, dems.UpgradeRequired) {
+		return g.cancelForHolder(ctx, command)
+	}
+	if err != nil {
 		return Reply{}, err
 	}
 

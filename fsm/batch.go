@@ -216,6 +216,9 @@ func (m *Machine) executeOnce(command *dems.Command, result *dems.Result, result
 	fingerprint := m.fingerprintOf(command)
 	if stored, found := m.keys.find(m.keyOwner(command.By), name); found {
 		m.replay(stored, fingerprint, result)
+		if result.Code == dems.IdempotencyKeyReused && command.ChecksHolder() {
+			m.replayWithoutHolder(stored, command, result)
+		}
 		cluster.ResultFields(results, result)
 		return
 	}

@@ -109,10 +109,10 @@ func (m *Machine) readTicket(command *dems.Command, result *dems.Result) uint64 
 	return m.customers.at(m.customerOf(g.seat)).version
 }
 
-// operateCancelTicket checks in this order: existence, paid, checked in.
+// operateCancelTicket checks in this order: existence and holder, paid, checked in.
 func (m *Machine) operateCancelTicket(command *dems.Command, result *dems.Result) dems.Code {
 	g, found := m.namedTicket(command)
-	if !found {
+	if !found || command.ChecksHolder() && command.Customer != m.userOf(g.seat) {
 		return dems.UnknownTicket
 	}
 
@@ -125,4 +125,17 @@ func (m *Machine) operateCancelTicket(command *dems.Command, result *dems.Result
 	m.answerWith(result, &g, nil)
 	m.cancel(groups)
 	return dems.OK
+}
+
+// replayWithoutHolder replays a cancellation whose first attempt was made before the raise. The front end has checked
+// the holder itself then, and has sent command without its customer.
+func (m *Machine) replayWithoutHolder(stored keyRecord, command *dems.Command, result *dems.Result) {
+	sent := *command
+	sent.Customer = dems.UserID{}
+
+	var first dems.Result
+	m.replay(stored, m.fingerprintOf(&sent), &first)
+	if first.Replayed && !first.HasTicketOfOther(command.Customer) {
+		*result = first
+	}
 }

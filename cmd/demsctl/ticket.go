@@ -17,12 +17,6 @@ import (
 )
 
 func ticketCommand(p *cli.Program) *cobra.Command {
-	cancel := operation(p, dems.CancelTicket, "cancel TICKET", "Cancel a single ticket", `
-  demsctl --user TORM2345 ticket cancel 2`, readTicket)
-	cancel.Long = `Cancel a single ticket, leaving the customer's other seats booked. TICKET is the ticket number,
-which you can find with "ticket find", "order show" or "event bookings --tickets". Once a ticket has
-been used, only a manager in the event's city can cancel it.`
-
 	show := operation(p, dems.GetTicket, "show TICKET", "Look up a ticket and its code by ticket number", `
   demsctl --user TORC:48213 ticket show 2`, readTicket)
 
@@ -37,7 +31,35 @@ cannot replace a ticket that has been used.`
 		Use: "ticket", Short: "Find, show, change, transfer and cancel individual tickets", Example: show.Example,
 	}
 	command.AddCommand(ticketFindCommand(p), show, ticketSetTypeCommand(p), ticketReseatCommand(p), replace,
-		ticketTransferCommand(p), cancel, ticketQRCommand(p))
+		ticketTransferCommand(p), ticketCancelCommand(p), ticketQRCommand(p))
+	return command
+}
+
+func ticketCancelCommand(p *cli.Program) *cobra.Command {
+	var command *cobra.Command
+	command = operation(p, dems.CancelTicket, "cancel TICKET", "Cancel a single ticket", `
+  demsctl --user TORM2345 ticket cancel 2
+  demsctl --user TORS:webshop ticket cancel 2 --customer TORC:48213`,
+		func(c *dems.Command, arguments []string) (err error) {
+			holder, isGiven := given(command.Flags(), "customer")
+			if isGiven && holder == "" { // probably an unset shell variable
+				return errors.New("--customer cannot be empty; omit it to cancel the ticket whoever has it")
+			}
+			if isGiven {
+				if c.Customer, err = cli.ParseCustomer(holder, dems.UserID{}); err != nil {
+					return err
+				}
+			}
+			return readTicket(c, arguments)
+		})
+	command.Long = `Cancel a single ticket, leaving the customer's other seats booked. TICKET is the ticket number,
+which you can find with "ticket find", "order show" or "event bookings --tickets". Once a ticket has
+been used, only a manager in the event's city can cancel it.
+
+If the number comes from your own records, also pass --customer. After a rollback, the same number
+can belong to somebody else.`
+
+	command.Flags().String("customer", "", "cancel the ticket only if it belongs to this `customer`")
 	return command
 }
 

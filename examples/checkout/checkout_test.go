@@ -363,7 +363,7 @@ func TestLateReportWithoutItsKeyUndoesNoRefund(t *testing.T) {
 		booked, err := th.shop.PutOrder(th.t.Context(), o.customer, o.number, o.items, 0)
 		th.want(nil, err)
 
-		_, err = th.shop.CancelTicket(th.t.Context(), booked.Order.Items[0].Tickets[0].Number)
+		_, err = th.shop.CancelTicketOf(th.t.Context(), o.customer, booked.Order.Items[0].Tickets[0].Number)
 		th.want(nil, err)
 		th.step(nil, paymentSucceeded, o)
 		th.wantSeats(1, 0)

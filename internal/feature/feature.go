@@ -122,6 +122,8 @@ const (
 	CustomClosing
 	// OrderedScans means that a scan which arrives late doesn't override a later one, or the end of a day.
 	OrderedScans
+	// CheckedHolders means that the nodes can check whose ticket it is before they cancel it.
+	CheckedHolders
 )
 
 // levels has the first level of each feature.
@@ -139,6 +141,7 @@ var levels = [...]uint8{
 	AcceptedLoss: 11,
 	SpentProofs:  11, Countdown: 11, GuardedRemovals: 11, KeptCapacity: 11, MovingCloses: 11, KeptTypes: 11, WaitingTypes: 11,
 	ExtendedOffers: 11, WaitingListMail: 11, ErasedWaits: 11, CustomClosing: 11, OrderedScans: 11,
+	CheckedHolders: 11,
 }
 
 // versions has the first version of DEMS that knows each level.

@@ -179,7 +179,8 @@ func (s State) namedTicket(c *dems.Command) (*event, ticket) {
 
 func (s State) cancelTicket(c *dems.Command) (State, dems.Result) {
 	e, t := s.namedTicket(c)
-	if e == nil {
+	isOfOther := c.Customer != dems.UserID{} && c.Customer != t.customer // below level 11, the front end checks this
+	if e == nil || isOfOther {
 		return s, refused(dems.UnknownTicket)
 	}
 	if code := s.mayCancel(e, []ticket{t}, c.By); code != dems.OK {
