@@ -77,6 +77,9 @@ type ChangePage struct {
 	// Restored is the position at which the cluster was restored from a backup. It is set only on a page that begins
 	// with the oldest change, if that is from before the restore.
 	Restored dems.Position
+	// CheckedFrom is the position of the first write since the cluster reached feature level 11, or zero. From there on,
+	// the ID of a webhook includes the check value of the change's bookmark.
+	CheckedFrom dems.Position
 }
 
 // Changes yields the changes that the client's user is allowed to see, in log order and exactly once each. If a front
@@ -273,6 +276,9 @@ func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failu
 
 	if restored, ok := dems.ParsePosition(answer.Header.Get("Dems-Restored")); ok {
 		page.Restored = restored
+	}
+	if checkedFrom, ok := dems.ParsePosition(answer.Header.Get("Dems-Checked-From")); ok {
+		page.CheckedFrom = checkedFrom
 	}
 
 	page.Bookmark = bookmarkOf(answer.Header, page.Position)

@@ -55,18 +55,21 @@ type HistoryRequest struct {
 	Known    HistoryMark // the caller has all history before this mark
 }
 
-// HistoryOrigin describes where the retained history begins. It changes only when history is trimmed or declared lost.
+// HistoryOrigin describes where the retained history begins. Apart from CheckedFrom, which is set once, it changes only
+// when history is trimmed or declared lost.
 type HistoryOrigin struct {
 	Segment uint64        // number of the first retained segment
 	Floor   dems.Position // the change feed is unavailable up to here; see History.Floor
 	Level1  []Level1Log   // the city logs from feature level 1; see History.Level1
 	Logs    []CityRecords // for each city, the number of its first city log record in that segment; omitted if 0
+
+	CheckedFrom uint64 // see History.CheckedFrom
 }
 
 // Equal reports whether two origins are the same.
 func (o *HistoryOrigin) Equal(other *HistoryOrigin) bool {
 	return o.Segment == other.Segment && o.Floor == other.Floor && slices.Equal(o.Level1, other.Level1) &&
-		slices.Equal(o.Logs, other.Logs)
+		slices.Equal(o.Logs, other.Logs) && o.CheckedFrom == other.CheckedFrom
 }
 
 // HistoryNews is the part of the history that follows the mark in a HistoryRequest.
@@ -125,7 +128,7 @@ func (h *History) origin() HistoryOrigin {
 		first = &h.Sealed[0]
 	}
 
-	origin := HistoryOrigin{Segment: first.Number, Floor: h.Floor, Level1: h.Level1}
+	origin := HistoryOrigin{Segment: first.Number, Floor: h.Floor, Level1: h.Level1, CheckedFrom: h.CheckedFrom}
 	for _, log := range first.Cities {
 		if log.First > 0 {
 			origin.Logs = append(origin.Logs, CityRecords{City: log.City, First: log.First})
@@ -287,6 +290,7 @@ func HistoryReplyFields(c *Codec, r *HistoryReply) {
 	witnessFields(c, &r.Witness)
 	c.Uints(&r.Applied, &r.End.Segment, &r.End.Offset)
 
+	checkedFromFields(c, &r.Origin.CheckedFrom)
 	c.Uint(&r.Origin.Segment)
 	PositionFields(c, &r.Origin.Floor)
 	List(c, &r.Origin.Level1, dems.MaxCities, len(Digest{}), level1LogFields)

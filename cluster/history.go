@@ -81,6 +81,9 @@ type Level1Log struct {
 type History struct {
 	Version uint64 // index of the last entry that changed the history
 	Raised  uint64 // index of the entry that raised the cluster from level 1
+	// CheckedFrom is the index of the first entry that has left a fact at feature level 11 or higher, or 0. The webhooks
+	// of earlier changes may have been sent without a check value in their IDs, so they must never get one.
+	CheckedFrom uint64
 	// Floor is the position up to which the change feed is unavailable, or zero if the feed is complete. It is the last
 	// change that was trimmed. If nothing was trimmed but the cluster had already made changes at level 1, which keeps
 	// no history, it is the position of the entry at index Raised.
@@ -128,11 +131,24 @@ func HistoryFields(c *Codec, h *History) {
 
 // HistoryHeadFields encodes or decodes h without Sealed and Tail.
 func HistoryHeadFields(c *Codec, h *History) {
+	checkedFromFields(c, &h.CheckedFrom)
 	c.Uints(&h.Version, &h.Raised)
 	PositionFields(c, &h.Floor)
 	List(c, &h.Level1, dems.MaxCities, len(Digest{}), level1LogFields)
 	optionalTimeFields(c, &h.Level1End)
 	SegmentFields(c, &h.Open)
+}
+
+// checkedFromTag is the only tag in the tagged lists of a History and of a HistoryOrigin.
+const checkedFromTag Tag = 1
+
+func checkedFromFields(c *Codec, index *uint64) {
+	list := c.Tagged()
+	if list.Field(checkedFromTag, *index != 0) {
+		c.Uint(index)
+		c.Check(*index != 0, "an empty index of the first checked change")
+	}
+	list.End()
 }
 
 // SegmentFields encodes or decodes the description of a segment.

@@ -124,6 +124,9 @@ func (m *Machine) addFact(f *cluster.Fact, applied *Applied) {
 func (m *Machine) countInOpenSegment(f *cluster.Fact) {
 	h, at := &m.history, f.Command.Time
 	h.Version = m.index
+	if h.CheckedFrom == 0 && feature.Has(m.Level(), feature.CheckedWebhooks) {
+		h.CheckedFrom = m.index
+	}
 
 	open := &h.Open
 	if open.Records == 0 {
@@ -258,7 +261,7 @@ func (m *Machine) checkHistory() error {
 	if !feature.Has(m.Level(), feature.History) {
 		return nil
 	}
-	if !h.HasBegun() || h.Raised > h.Version || h.Version > m.index || h.Open.Number <= uint64(len(h.Sealed)) {
+	if !h.HasBegun() || max(h.Raised, h.CheckedFrom) > h.Version || h.Version > m.index || h.Open.Number <= uint64(len(h.Sealed)) {
 		return broken("an impossible history, of version %d", h.Version)
 	}
 

@@ -111,6 +111,9 @@ func (c *consumer) servePage(ctx, untilShutdown context.Context) error {
 	if page.Restored != (dems.Position{}) {
 		c.x.header.Set("Dems-Restored", page.Restored.String())
 	}
+	if page.CheckedFrom != (dems.Position{}) {
+		c.x.header.Set("Dems-Checked-From", page.CheckedFrom.String())
+	}
 
 	c.x.output = slices.Grow(c.x.output, min(page.Count*usualChangeBytes, api.PieceBytes+usualChangeBytes))
 	for change, err := range page.Changes {
@@ -120,6 +123,7 @@ func (c *consumer) servePage(ctx, untilShutdown context.Context) error {
 			c.x.header.Del("Dems-Count")
 			c.x.header.Del("Dems-More")
 			c.x.header.Del("Dems-Restored")
+			c.x.header.Del("Dems-Checked-From")
 			return err
 		}
 		if err := c.write(untilShutdown, change, "\n"); err != nil {

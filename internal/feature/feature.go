@@ -124,6 +124,8 @@ const (
 	OrderedScans
 	// CheckedHolders means that the nodes can check whose ticket it is before they cancel it.
 	CheckedHolders
+	// CheckedWebhooks means that the history records from which change on a webhook's ID has a check value.
+	CheckedWebhooks
 )
 
 // levels has the first level of each feature.
@@ -141,7 +143,7 @@ var levels = [...]uint8{
 	AcceptedLoss: 11,
 	SpentProofs:  11, Countdown: 11, GuardedRemovals: 11, KeptCapacity: 11, MovingCloses: 11, KeptTypes: 11, WaitingTypes: 11,
 	ExtendedOffers: 11, WaitingListMail: 11, ErasedWaits: 11, CustomClosing: 11, OrderedScans: 11,
-	CheckedHolders: 11,
+	CheckedHolders: 11, CheckedWebhooks: 11,
 }
 
 // versions has the first version of DEMS that knows each level.

@@ -89,7 +89,7 @@ func (f *Follower) Changes(ctx context.Context, query Query) (Page, error) {
 	return Page{
 		Cluster: id, After: after, End: found.at, Count: found.count, More: found.stopsShort(history),
 		AfterCheck: afterCheck, EndCheck: found.check(clusterID, afterCheck),
-		Changes: f.changesOf(ctx, found), Restored: restored,
+		Changes: f.changesOf(ctx, found), Restored: restored, CheckedFrom: dems.Position{Index: history.origin.CheckedFrom},
 	}, nil
 }
 

@@ -61,6 +61,8 @@ type Page struct {
 	// Restored separates the changes that came from a backup from this cluster's own. It is zero unless the query has
 	// StartOldest, and the history reaches back to before the restore.
 	Restored dems.Position
+	// CheckedFrom is the position from which on a webhook's ID has a check value, or zero; see cluster.History.CheckedFrom.
+	CheckedFrom dems.Position
 }
 
 // Export describes an export.

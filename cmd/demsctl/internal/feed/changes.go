@@ -195,7 +195,7 @@ func runChanges(p *cli.Program, ctx context.Context, f *changesFlags) (err error
 		query.Bookmark = page.Bookmark
 		// The page's position is also past the changes that the filters excluded. Saving it means that trimming those
 		// from the history cannot cause history_gone on the next run.
-		return place.save(ctx, page.Cluster, page.Position, page.Bookmark)
+		return place.save(ctx, page, page.Position, page.Bookmark)
 	}
 
 	for {

@@ -9,10 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 
 	"dems"
+	"dems/client"
 	"dems/cmd/internal/cli"
 	"dems/internal/program/input"
 	"dems/internal/stored/bookmark"
@@ -22,13 +24,15 @@ import (
 // maxCursorBytes is the size of the largest file that is read as a cursor.
 const maxCursorBytes = 4 << 10
 
+const checkedNote = "ids=checked"
+
 var clusterPattern = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
 // cursor is a file that saves a reader's position in the change feed, together with the cluster's ID, on one line. Only
 // one process can use it at a time. A nil cursor stores nothing.
 //
 // The bookmark and the progress of a change that is sent in parts follow in a comment. The full format is
-// "POSITION CLUSTER # bookmark=BOOKMARK parts=ACCEPTED,SIZE,BOOKMARK".
+// "POSITION CLUSTER # bookmark=BOOKMARK ids=checked parts=ACCEPTED,SIZE,BOOKMARK".
 type cursor struct {
 	path     string
 	lock     *os.File
@@ -38,6 +42,10 @@ type cursor struct {
 	bookmark string         // the bookmark for position, or ""
 	parts    partsSent      // the progress of the change after position
 	saved    string         // the text that was written last
+
+	// checksIDs is set if position was saved by a program that puts check values into the IDs of webhooks. The file then
+	// has checkedNote, which version 0.12.0 drops when it saves.
+	checksIDs bool
 
 	// retry is called when saving has failed, and reports whether to try again. Nil: never.
 	retry func(ctx context.Context, failure error) bool
@@ -140,9 +148,10 @@ func (c *cursor) parse(text string) bool {
 	return len(words) == 2 && clusterPattern.MatchString(c.cluster) && c.parseNotes(notes)
 }
 
-// parseNotes reads bookmark= and parts= from notes, the words in the file's comments. It reports false if either is
+// parseNotes reads bookmark=, ids= and parts= from notes, the words in the file's comments. It reports false if one is
 // malformed, and ignores all other words.
 func (c *cursor) parseNotes(notes []string) bool {
+	c.checksIDs = slices.Contains(notes, checkedNote)
 	for _, note := range notes {
 		if text, found := strings.CutPrefix(note, "bookmark="); found {
 			position, check, ok := bookmark.Parse(text)
@@ -171,6 +180,9 @@ func (c *cursor) text() string {
 	if c.bookmark != "" {
 		notes += " bookmark=" + c.bookmark
 	}
+	if c.checksIDs {
+		notes += " " + checkedNote
+	}
 	if c.parts.size > 0 {
 		notes += fmt.Sprintf(" parts=%d,%d,%s", c.parts.accepted, c.parts.size, c.parts.change)
 	}
@@ -180,8 +192,8 @@ func (c *cursor) text() string {
 	return fmt.Sprintf("%s %s%s\n", c.position, c.cluster, notes)
 }
 
-// save stores a new position in the file. bookmark may be "".
-func (c *cursor) save(ctx context.Context, cluster string, position dems.Position, bookmark string) error {
+// save stores a new position in the file, which was learned from page. bookmark may be "".
+func (c *cursor) save(ctx context.Context, page *client.ChangePage, position dems.Position, bookmark string) error {
 	if c == nil {
 		return nil
 	}
@@ -189,7 +201,8 @@ func (c *cursor) save(ctx context.Context, cluster string, position dems.Positio
 	if c.position == nil || *c.position != position {
 		c.parts = partsSent{}
 	}
-	c.cluster = cluster
+	c.cluster = page.Cluster
+	c.checksIDs = page.CheckedFrom != dems.Position{}
 	c.position = &position
 	c.bookmark = bookmark
 	return c.write(ctx)

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"dems"
+	"dems/client"
 )
 
 const someCluster = "00112233445566778899aabbccddeeff"
@@ -95,7 +96,7 @@ func TestCursorHasOneUserUnderAnyName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := first.save(t.Context(), someCluster, dems.Position{Index: 7, Offset: 1}, ""); err != nil {
+	if err := first.save(t.Context(), &client.ChangePage{Cluster: someCluster}, dems.Position{Index: 7, Offset: 1}, ""); err != nil {
 		t.Fatal(err)
 	}
 

@@ -57,14 +57,15 @@ func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cur
 		if place.bookmark != "" {
 			start = *place.position
 		}
-		if err := place.save(ctx, page.Cluster, start, place.bookmark); err != nil {
+		if err := place.save(ctx, page, start, place.bookmark); err != nil {
 			return err
 		}
 	}
 
 	for i, change := range page.Changes {
-		mark := bookmark.Text(change.ID, bookmark.OfChange(page.Cluster, change.ID, change.Time))
-		err := r.send(ctx, webhookID(page.Cluster, change.ID), mark, page.Lines[i], place)
+		check := bookmark.OfChange(page.Cluster, change.ID, change.Time)
+		mark := bookmark.Text(change.ID, check)
+		err := r.send(ctx, webhookID(page, change.ID, check, place), mark, page.Lines[i], place)
 		if errors.Is(err, webhook.ErrGone) {
 			return cli.Failuref(dems.NotFound, "%s responded with 410 Gone, which means that it wants no more "+
 				"webhooks. The change %s was not accepted, so the next run will start with it.", r.sender.Receiver(), change.ID)
@@ -78,7 +79,7 @@ func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cur
 			r.failing = false
 			r.log("%s has accepted the change %s", r.sender.Receiver(), change.ID)
 		}
-		if err := place.save(ctx, page.Cluster, change.ID, mark); err != nil {
+		if err := place.save(ctx, page, change.ID, mark); err != nil {
 			return err
 		}
 	}
@@ -95,7 +96,7 @@ func startAtRestore(ctx context.Context, p *cli.Program, first *client.ChangePag
 		"Earlier changes may be undelivered. To send them, stop the relay, delete %s, and start it with --after "+
 		"(DEMSCTL_AFTER) and the id of the last change that your receiver has, or with --after 0 for all.\n",
 		first.Restored, cli.Printable(place.path))
-	return cmp.Or(place.save(ctx, first.Cluster, first.Restored, ""), errStartMoved)
+	return cmp.Or(place.save(ctx, first, first.Restored, ""), errStartMoved)
 }
 
 // justBefore returns the position immediately before change. There need not be a change at that position.
@@ -106,14 +107,22 @@ func justBefore(change dems.Position) dems.Position {
 	return dems.Position{Index: change.Index, Offset: change.Offset - 1}
 }
 
-// webhookID returns the ID by which receivers recognize a change that is sent again. It includes the cluster's ID,
-// because a restored cluster reuses positions. It contains no full stop, because that separates the parts of the signed
-// text.
-//
-// Unlike a bookmark, the ID has no check value. Adding one would change the IDs of changes that older versions have
-// already delivered.
-func webhookID(cluster string, change dems.Position) string {
-	return cluster + "_" + strings.ReplaceAll(change.String(), ".", "_")
+// webhookID returns the ID by which receivers recognise a change that is sent again. The change is in page, and is the
+// next after place. A cluster reuses positions after a restore and after a rollback, so the ID includes the cluster's
+// ID and check, the check value of the change's bookmark. It contains no full stop, because that separates the parts of
+// the signed text.
+func webhookID(page *client.ChangePage, change dems.Position, check string, place *cursor) string {
+	id := page.Cluster + "_" + strings.ReplaceAll(change.String(), ".", "_")
+
+	switch from := page.CheckedFrom; {
+	// The change is from before the raise to level 11, so it may have been delivered without a check value.
+	case from == dems.Position{}, change.Compare(from) < 0:
+		return id
+	// A relay of version 0.12.0 has run since the raise, and may have sent this change just before it was stopped.
+	case !place.checksIDs && place.position.Compare(justBefore(from)) >= 0:
+		return id
+	}
+	return id + "_" + check
 }
 
 func (r *relay) failed(id string, cause error, pause time.Duration) {
