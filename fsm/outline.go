@@ -19,6 +19,7 @@ type Outline struct {
 	rest             *state // without events, customers, contacts, orders, plans and keys
 	id               cluster.BackupID
 	events, bookings int
+	lineage          Lineage
 }
 
 // ReadOutline reads a snapshot to its end, as Restore does, and checks that its records have the digest that it carries.
@@ -33,6 +34,7 @@ func ReadOutline(r io.Reader, cities dems.Cities) (*Outline, error) {
 	m := in.machine
 	outline := &Outline{rest: &m.state, id: cluster.BackupID{Index: m.index, Digest: digest}}
 	outline.events, outline.bookings = m.Counts()
+	outline.lineage = Lineage{ancestry: m.Ancestry(), numbers: m.lastBooking}
 	if err := matchDigests(in.finish(), digest); err != nil {
 		return nil, fmt.Errorf("read outline: %w", err)
 	}

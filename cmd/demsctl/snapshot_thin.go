@@ -20,16 +20,19 @@ func snapshotThinCommand(p *cli.Program) *cobra.Command {
 the copies. It keeps the 48 newest copies, plus one per day for 30 days and one per month for 12
 months. It does not contact a front end, and needs no token.
 
-Without --log, the command deletes only backups that have the same cluster ID as the newest one.
-Restoring a cluster changes its ID, so backups from before a restore are kept.
+Restoring a cluster changes its ID. The backups from before a restore age together with the new ones,
+but the last of them, and the log after it, are kept for 12 months. This applies only if the backups
+show that one cluster was restored from the other, and if the older cluster has stopped adding files.
 
-Every backup with that ID is verified first. If a backup is damaged or is missing part of the
+Without --log, the command deletes only backups of the same cluster as the newest one, and those from
+before its restores. Each of them is verified first. If a backup is damaged or is missing part of the
 history, the command prints a warning, and keeps intact backups in preference to it. If all the
 backups are damaged, the command fails without deleting anything.
 
 With --log, the command prunes the backups and the log of every cluster separately, including those
-in subdirectories. It deletes a log file only if it is at least 74 hours old and a backup covers it.
-It verifies each cluster's latest backup, and those that it keeps in place of others.`,
+in subdirectories. Apart from the log that has been kept for 12 months after a restore, it deletes a
+log file only if it is at least 74 hours old and a backup covers it. It verifies each cluster's latest
+backup, and those that it keeps in place of others.`,
 		Example: `  demsctl snapshot thin backups`,
 	}
 	logDir := command.Flags().String("log", "", "the `directory` with the copies of the log, which are then pruned too")

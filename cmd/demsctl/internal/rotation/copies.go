@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +14,8 @@ var errNoCopies = errors.New("contains no backups to prune: this command recogni
 	"snapshot rotate uses, which contain the cluster ID")
 
 // ThinCopies prunes the copies of backups in dir by the retention rule (see rule.go), without contacting a cluster. It
-// considers only the backups of the same cluster as the newest one, and returns how many it has kept and removed.
+// considers only the backups of the same cluster as the newest one, and those of its ancestors. It returns how many it
+// has kept and removed.
 //
 // A copy may be incomplete, so it checks each one, and calls warn for each that is doubtful (see checkCopy). If all of
 // them are damaged, it deletes nothing and fails.
@@ -30,13 +32,16 @@ func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 	}
 
 	isAnyIntact := false
-	for _, f := range files {
+	check := func(f *file) {
 		isIntact, doubt := checkCopy(f.path)
 		isAnyIntact = isAnyIntact || isIntact
 		if doubt != nil {
 			f.isDoubtful = true
 			warn(fmt.Errorf("%w; no other backup is deleted in its favour", doubt))
 		}
+	}
+	for _, f := range files {
+		check(f)
 	}
 	if !isAnyIntact {
 		return 0, 0, fmt.Errorf("all %d backups of the current cluster in %s are damaged or unreadable, so none was "+
@@ -45,7 +50,12 @@ func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 
 	warnOfRollback(withoutDoubtful(files), warn)
 	removed, err = removeSurplus(files)
-	return len(files) - removed, removed, err
+	if err != nil {
+		return 0, removed, err
+	}
+
+	older, err := thinAncestors(context.Background(), dir, "", soundKept(files), check)
+	return len(files) - removed + older.Kept, removed + older.Deleted, err
 }
 
 // warnOfRollback calls warn if a recent backup has a lower index than an earlier one. backups are the sound ones of one

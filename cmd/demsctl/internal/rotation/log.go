@@ -27,8 +27,8 @@ type Log struct {
 	space func(dir string) space // nil: spaceOf
 }
 
-// Prune deletes the files of the cluster id that no recoverable moment needs. Like backups, the files from before a
-// restore stay. So does everything that no known backup covers.
+// Prune deletes the files of the cluster id that no recoverable moment needs. Everything that no known backup
+// covers stays. A Rotation prunes the files from before a restore.
 func (l *Log) Prune(id cluster.ID) error {
 	backups := l.checkedBackups(id)
 	hours, err := logfile.Hours(l.Dir)
@@ -36,7 +36,7 @@ func (l *Log) Prune(id cluster.ID) error {
 		return err
 	}
 
-	rule := newLogRule(backups, hours, time.Now())
+	rule := newLogRule(backups, nil, hours, time.Now())
 	isCovered := func(name logfile.Name) bool { return name.Cluster == id && name.Last <= rule.covered }
 	// The last hour shows where the archive continues, unless it is in the future.
 	if last := len(hours) - 1; hours[last] <= rule.lastHour {

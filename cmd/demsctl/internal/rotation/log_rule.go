@@ -26,14 +26,14 @@ type logRule struct {
 }
 
 // newLogRule returns the rule for a log with files in hours. backups are the cluster's sound ones, oldest first, and
-// there must be at least one.
-func newLogRule(backups []*file, hours []string, now time.Time) logRule {
+// there must be at least one. later has those of its descendants, which show that time has passed since it ended.
+func newLogRule(backups, later []*file, hours []string, now time.Time) logRule {
 	var written []time.Time
 	for _, hour := range hours {
 		at, _ := logfile.ParseHour(hour)
 		written = append(written, at)
 	}
-	for _, f := range backups {
+	for _, f := range slices.Concat(backups, later) {
 		written = append(written, f.at)
 	}
 	slices.SortFunc(written, time.Time.Compare)

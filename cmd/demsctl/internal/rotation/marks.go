@@ -51,7 +51,7 @@ func (f *file) checkOnce() {
 
 	_, err := checkCopy(f.path)
 	f.isDoubtful, f.isChecked = err != nil, true
-	if _, isUnread := errors.AsType[*fs.PathError](err); !isUnread {
+	if !isUnavailable(err) {
 		_ = f.writeMark() // pruning must continue even if the disk is too full for the mark
 	}
 }

@@ -1,7 +1,7 @@
 // Package rotation manages a directory of backups. It names them by time and cluster, and prunes them by age
 // (rule.go) and to leave room for a node on the same disk (room.go, futile.go). It never overwrites a backup, and
-// never deletes one of another cluster. It also prunes the log archive that continues them (log.go), and the
-// copies of both (copies.go, vault.go). No goroutine outlives a call.
+// deletes one of another cluster only if that is an ancestor (ancestors.go). It also prunes the log archive that
+// continues them (log.go), and the copies of both (copies.go, vault.go). No goroutine outlives a call.
 //
 // A backup is doubtful if it may be damaged or incomplete, and sound otherwise. The help calls these unreliable and
 // reliable.
@@ -330,6 +330,9 @@ func (r *Rotation) thin(ctx context.Context) error {
 		files, err := r.checked(ctx)
 		if err == nil {
 			_, err = removeSurplus(files)
+		}
+		if err == nil {
+			_, err = thinAncestors(ctx, r.Dir, r.LogDir, soundKept(files), (*file).checkOnce)
 		}
 		if err != nil {
 			return err

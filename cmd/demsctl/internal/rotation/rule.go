@@ -100,6 +100,9 @@ func withoutDoubtful(files []*file) []*file {
 	return slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return f.isDoubtful })
 }
 
+// endOfTime is later than the time in any name.
+var endOfTime = time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)
+
 // list returns the backups in dir, oldest first. It omits those dated after until. They are the result of a wrong
 // clock, and the retention rule would keep them instead of the backups that really are the newest.
 func list(dir string, until time.Time) ([]*file, error) {
@@ -138,31 +141,44 @@ func ofCluster(files []*file, id string) []*file {
 	return slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return f.cluster != id })
 }
 
-// weigh sets the worth of files, the backups of one cluster. The first pass covers all of them, so a doubtful backup
-// becomes surplus as newer ones arrive. The second pass rates the sound ones again without the others, so a doubtful
-// backup never makes a sound one surplus.
-func weigh(files []*file) {
-	applyRule(files)
-	applyRule(withoutDoubtful(files))
+// weigh sets the worth of files, the backups of one cluster.
+func weigh(files []*file) { weighBefore(files, nil) }
+
+// weighBefore is weigh for a cluster whose descendants have the sound backups later, which may be empty. The first pass
+// covers all files, so a doubtful backup becomes surplus as newer ones arrive. The second pass rates the sound ones
+// again without the others, so a doubtful backup never makes a sound one surplus.
+func weighBefore(files, later []*file) {
+	applyRule(files, later)
+	applyRule(withoutDoubtful(files), later)
 }
 
-// applyRule sets the worth of files, which are sorted oldest first. The newest backup of a period represents it. For
-// example, the last backup of 31 March represents both that day and March, and gets the higher worth.
-func applyRule(files []*file) {
+// applyRule sets the worth of files, which are followed by later. Both are sorted oldest first. The newest backup of a
+// period represents it. For example, the last backup of 31 March represents both that day and March, and gets the
+// higher worth.
+func applyRule(files, later []*file) {
 	var covered [len(periods)][]string // the periods that a newer backup already represents
-	for _, f := range slices.Backward(files) {
-		f.worth = surplus
+	rate := func(f *file) (highest worth) {
 		for w := hourly; w <= essential; w++ {
 			period := f.at.Format(periods[w].layout)
 			if len(covered[w]) < periods[w].count && !slices.Contains(covered[w], period) {
-				covered[w], f.worth = append(covered[w], period), w
+				covered[w], highest = append(covered[w], period), w
 			}
 		}
+		return highest
 	}
 
-	// If the clock was behind, the backup with the latest sales has an old name.
-	if latest := furthest(files); latest != nil {
-		latest.worth = essential
+	for _, f := range slices.Backward(later) {
+		rate(f)
+	}
+	for _, f := range slices.Backward(files) {
+		f.worth = rate(f)
+	}
+
+	// The last backup stays even if a descendant's backups cover its periods. If the clock was behind, or the cluster was
+	// rolled back, the one with the latest sales has an older name.
+	if len(files) > 0 {
+		files[len(files)-1].worth = essential
+		furthest(files).worth = essential
 	}
 }
 
@@ -179,6 +195,11 @@ func removeSurplus(files []*file) (removed int, err error) {
 		removed++
 	}
 	return removed, nil
+}
+
+// soundKept returns the files that are sound, and that the retention rule keeps. They must have been weighed.
+func soundKept(files []*file) []*file {
+	return slices.DeleteFunc(slices.Clone(files), (*file).isExpendable)
 }
 
 func (f *file) remove() error {

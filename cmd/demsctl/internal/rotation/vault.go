@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"path"
 	"slices"
 	"time"
 
-	"dems/cluster"
 	"dems/internal/stored/backupjob"
 	"dems/internal/stored/logfile"
 )
@@ -34,65 +32,80 @@ type logCopy struct {
 	last       uint64
 }
 
-// Thin prunes each cluster's files separately, by the rules of a server (rule.go, log_rule.go). The files of a new
-// server therefore never displace those of a lost one.
+// Thin prunes each cluster's files separately, by the rules of a server (rule.go, log_rule.go, ancestors.go). The files
+// of a new server therefore never displace those of a lost one.
 func (v *Vault) Thin(ctx context.Context) (done Thinned, err error) {
-	backups, err := v.listBackups(ctx)
+	estates, err := v.listEstates(ctx)
 	if err != nil {
 		return done, err
 	}
-	log, err := v.listLog(ctx)
-	if err != nil {
-		return done, err
-	}
+	read := func(path string, read func(io.Reader) error) error { return v.Backups.Read(ctx, path, read) }
 
-	for _, id := range slices.Sorted(maps.Keys(backups)) {
-		sound, failure := v.thinCluster(ctx, backups[id], log[id], &done)
+	remaining := maps.Clone(estates)
+	for _, id := range newestFirst(estates) {
+		if remaining[id] == nil { // it was pruned as an ancestor
+			continue
+		}
+		delete(remaining, id)
+
+		sound, failure := v.thinCluster(ctx, estates[id], nil, &done)
 		err = errors.Join(err, failure)
-		if !isReplaced(backups, id) { // otherwise the operator has already chosen which history to keep
+		if !isReplaced(estates, id) { // otherwise the operator has already chosen which history to keep
 			warnOfRollback(sound, v.Warn)
+		}
+
+		later := sound
+		for _, ancestor := range ancestorsOf(sound, remaining, read) {
+			delete(remaining, ancestor)
+			kept, failure := v.thinCluster(ctx, estates[ancestor], later, &done)
+			later, err = slices.Concat(kept, later), errors.Join(err, failure)
 		}
 	}
 	return done, err
 }
 
 // isReplaced reports whether the backups of another cluster begin after the last one of id, as they do after a restore.
-func isReplaced(backups map[string][]*file, id string) bool {
-	last := backups[id][len(backups[id])-1]
-	for _, files := range backups {
-		if files[0].at.After(last.at) {
+func isReplaced(estates map[string]*estate, id string) bool {
+	own := estates[id].backups
+	for _, other := range estates {
+		if other.backups[0].at.After(own[len(own)-1].at) {
 			return true
 		}
 	}
 	return false
 }
 
-// listBackups returns the backups of each cluster, oldest first. It omits the same ones as list and ofCluster.
-func (v *Vault) listBackups(ctx context.Context) (map[string][]*file, error) {
+// listEstates returns the files of each cluster.
+func (v *Vault) listEstates(ctx context.Context) (map[string]*estate, error) {
 	names, err := v.Backups.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-
-	backups := make(map[string][]*file)
+	var backups []*file
 	for _, name := range names {
-		at, id, isBackup := backupjob.ParseFileName(path.Base(name))
-		if isBackup && !at.After(time.Now()) && id != (cluster.ID{}).String() {
-			backups[id] = append(backups[id], &file{path: name, at: at, cluster: id})
+		if at, id, isBackup := backupjob.ParseFileName(path.Base(name)); isBackup {
+			backups = append(backups, &file{path: name, at: at, cluster: id})
 		}
 	}
-	if len(backups) == 0 {
+
+	log, err := listLog(ctx, v.Log)
+	if err != nil {
+		return nil, err
+	}
+
+	estates := estatesOf(backups, log, time.Now())
+	if len(estates) == 0 {
 		return nil, fmt.Errorf("%s %w", v.Backups, errNoCopies)
 	}
-	for _, files := range backups {
-		slices.SortStableFunc(files, func(a, b *file) int { return a.at.Compare(b.at) })
+	if len(log) == 0 {
+		v.Warn(fmt.Errorf("%s contains no log files", v.Log))
 	}
-	return backups, nil
+	return estates, nil
 }
 
-// listLog returns the log files of each cluster.
-func (v *Vault) listLog(ctx context.Context) (map[string][]logCopy, error) {
-	names, err := v.Log.List(ctx)
+// listLog returns the log files of each cluster in store.
+func listLog(ctx context.Context, store Store) (map[string][]logCopy, error) {
+	names, err := store.List(ctx)
 	log := make(map[string][]logCopy)
 	for _, name := range names {
 		hour := path.Base(path.Dir(name))
@@ -102,41 +115,25 @@ func (v *Vault) listLog(ctx context.Context) (map[string][]logCopy, error) {
 			log[id] = append(log[id], logCopy{path: name, hour: hour, last: parsed.Last})
 		}
 	}
-	if err == nil && len(log) == 0 {
-		v.Warn(fmt.Errorf("%s contains no log files", v.Log))
-	}
 	return log, err
 }
 
-// thinCluster prunes the files of one cluster, and returns the sound backups that it keeps.
-func (v *Vault) thinCluster(ctx context.Context, backups []*file, log []logCopy, done *Thinned) (sound []*file, _ error) {
-	var unwanted []string
-	for _, f := range v.weighReadable(ctx, slices.Clone(backups)) {
-		switch {
-		case f.worth == surplus:
-			unwanted = append(unwanted, f.path)
-		case !f.isDoubtful:
-			sound = append(sound, f)
-		}
-	}
-	if len(sound) == 0 {
+// thinCluster prunes the files of one cluster, and returns the sound backups that it keeps. For later, see estate.prune.
+func (v *Vault) thinCluster(ctx context.Context, e *estate, later []*file, done *Thinned) (sound []*file, _ error) {
+	sound, err := e.prune(ctx, v.weighReadable(ctx, slices.Clone(e.backups), later), later, v.Backups, v.Log, done)
+	if len(sound) == 0 && !e.hasExpired(later) {
 		return nil, fmt.Errorf("no backup of the cluster %s in %s is reliable, so none of its files was deleted: check the "+
-			"command that copies them", backups[0].cluster, v.Backups)
+			"command that copies them", e.backups[0].cluster, v.Backups)
 	}
-
-	expired := expiredCopies(log, sound)
-	done.Kept += len(backups) - len(unwanted)
-	done.Deleted += len(unwanted)
-	done.DeletedLog += len(expired)
-	return sound, errors.Join(v.Backups.Remove(ctx, unwanted), v.Log.Remove(ctx, expired))
+	return sound, err
 }
 
 // weighReadable sets the worth of backups, and returns those that can be read. The others are neither deleted nor
 // relied on, because the cause may be a passing one.
-func (v *Vault) weighReadable(ctx context.Context, backups []*file) []*file {
+func (v *Vault) weighReadable(ctx context.Context, backups, later []*file) []*file {
 	backups = slices.DeleteFunc(backups, func(f *file) bool { return !v.examine(ctx, f, f.readIndex) })
 	for {
-		weigh(backups)
+		weighBefore(backups, later)
 		next := nextToCheck(backups)
 		if next < 0 {
 			return backups
@@ -160,8 +157,7 @@ func (v *Vault) examine(ctx context.Context, f *file, check func(io.Reader) erro
 		f.isDoubtful = true
 		v.Warn(fmt.Errorf("%s: %w; nothing is deleted in its favour", f.path, err))
 	}
-	_, isUnread := errors.AsType[*fs.PathError](err)
-	return !isUnread
+	return !isUnavailable(err)
 }
 
 // nextToCheck returns the position of an unchecked backup in whose favour other files would be deleted, or -1. Checking
@@ -181,8 +177,8 @@ func nextToCheck(backups []*file) int {
 }
 
 // expiredCopies returns the paths of the files in log that are no longer needed beside backups. The end of the log
-// always stays, because recovery would take a missing log for lost sales.
-func expiredCopies(log []logCopy, backups []*file) (paths []string) {
+// always stays, because recovery would take a missing log for lost sales. For later, see newLogRule.
+func expiredCopies(log []logCopy, backups, later []*file) (paths []string) {
 	var hours []string
 	var end uint64
 	for _, each := range log {
@@ -190,7 +186,7 @@ func expiredCopies(log []logCopy, backups []*file) (paths []string) {
 		end = max(end, each.last)
 	}
 
-	rule := newLogRule(backups, slices.Compact(hours), time.Now())
+	rule := newLogRule(backups, later, slices.Compact(hours), time.Now())
 	for _, each := range log {
 		if !rule.keepsWhole(each.hour) && each.last <= rule.covered && each.last < end {
 			paths = append(paths, each.path)
