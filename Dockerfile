@@ -13,7 +13,7 @@ COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -funcalign=16" -o /image/programs/ ./cmd/...
 RUN sh packaging/zones.sh /usr/share/zoneinfo /image/zoneinfo
 # A new volume inherits the owner and permissions of the directory that it is mounted on.
-RUN mkdir -p -m 700 /image/volumes/authority /image/volumes/data /image/volumes/pki \
+RUN mkdir -p -m 700 /image/volumes/authority /image/volumes/data /image/volumes/members /image/volumes/pki \
     /image/volumes/backups /image/volumes/backup-status \
     /image/volumes/servers/n1 /image/volumes/servers/n2 /image/volumes/servers/n3 \
     /image/volumes/servers/n4 /image/volumes/servers/n5 /image/volumes/servers/n6 \

@@ -79,7 +79,7 @@ func noteSoleFounder(p *cli.Program, before *client.ClusterView) {
 	if before != nil && len(before.Nodes) == 1 {
 		p.Note(fmt.Sprintf("list all members in the --peers of %s and in the --nodes of the front ends, unless "+
 			"they use --members-file, as the Debian package does. Otherwise, a node that lists only itself will "+
-			"bootstrap a new, empty cluster if it loses its data directory.", before.Nodes[0].ID))
+			"bootstrap a new, empty cluster if it loses its data directory and its members file.", before.Nodes[0].ID))
 	}
 }
 

@@ -27,6 +27,7 @@ import (
 	"dems/internal/program/commandline"
 	"dems/internal/program/input"
 	"dems/internal/stored/durable"
+	"dems/internal/stored/memberfile"
 	"dems/node"
 	"dems/node/storage"
 	"dems/transport"
@@ -82,7 +83,7 @@ These exit statuses have a special meaning:
 		"all nodes of the cluster, including this one, as ID=HOST:PORT,… (required)")
 	set.StringVar(&flags.MembersFile, "members-file", "",
 		"record the cluster's members in this file, outside the data directory, so that the node does not bootstrap a "+
-			"second cluster if the directory is lost (default: none)")
+			"second cluster if the directory is lost (default: a file in --pki-dir)")
 	set.StringVar(&flags.BackupStamp, "backup-stamp", "",
 		"the same file as for this server's front end, so that holds don't expire after a rollback (default: none)")
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "directory with the cluster's certificates")
@@ -179,6 +180,12 @@ func (f *nodeFlags) parse() (err error) {
 	}
 	if f.Cities, err = parseCities(f.cities); err != nil {
 		return fmt.Errorf("--cities: %w", err)
+	}
+	// The nodes of demsd dev have no members file, so that deleting their data is enough to start afresh.
+	if isOfDev := os.Getenv(lifelineVariable) != ""; f.MembersFile == "" && !isOfDev {
+		if f.MembersFile, err = memberfile.DefaultPath(f.pkiDir, f.ID, f.DataDir); err != nil {
+			return fmt.Errorf("--members-file: %w", err)
+		}
 	}
 	return f.checkNewCities()
 }

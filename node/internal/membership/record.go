@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems/cluster"
@@ -30,6 +31,8 @@ type Record struct {
 	restored uint64            // the index of the backup that the data directory was restored from; 0 if none
 
 	mu sync.Mutex // guards the file, from reading it until it is written
+	// unsaved is what the last write has failed to store, or nil. It changes only while mu is held.
+	unsaved atomic.Pointer[memberfile.Record]
 }
 
 // Load reads the file. If folder is empty, Load adds the recorded members to peers, so that the node looks for its
@@ -76,8 +79,8 @@ func (r *Record) checkNotAlone(recorded memberfile.Record, stored *cluster.Topol
 	return nil
 }
 
-// Keep writes the members of topology to the file. A failure is only logged, because it need not stop sales: the file
-// is written again at the next start or change of the topology.
+// Keep writes the members of topology to the file. A failure need not stop sales, so it is only logged, and reported by
+// Problems.
 func (r *Record) Keep(topology *cluster.Topology) {
 	// The file lists only nodes in the phase Joined. If a node that is leaving updated it, the node would look like one
 	// that has never been a voter (see memberfile.Record.IsNewcomer).
@@ -98,8 +101,29 @@ func (r *Record) update(change func(*memberfile.Record)) {
 	stored := memberfile.Read(r.Path)
 	change(&stored)
 	if err := stored.Write(r.Path); err != nil {
-		r.Logger.Error("the list of the cluster's members cannot be saved", "error", err)
+		r.unsaved.Store(&stored)
+		r.Logger.Error("the list of the cluster's members cannot be saved; make its directory writable, or set "+
+			"--members-file to a path on another disk than the data directory", "file", r.Path, "error", err)
+		return
 	}
+	r.unsaved.Store(nil)
+}
+
+// Problems returns a problem while the file cannot be written. It tries again first, so a repair needs no restart.
+func (r *Record) Problems() []cluster.Problem {
+	if r.unsaved.Load() == nil {
+		return nil
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if unsaved := r.unsaved.Load(); unsaved == nil || unsaved.Write(r.Path) == nil {
+		r.unsaved.Store(nil)
+		return nil
+	}
+	return []cluster.Problem{cluster.Problemf(cluster.CannotRestart, "It cannot write its members file, so it could "+
+		"bootstrap a new, empty cluster if it were restarted without its data directory. Its log shows the file and the "+
+		"error. Make that file writable, or set --members-file to a path on another disk than the data directory.")}
 }
 
 // former returns the members that were left behind when this cluster was restored from the data of another one. After

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/stored/memberfile"
 	"dems/node/storage"
 )
 
@@ -92,5 +94,24 @@ func TestAnyRecordForbidsFounding(t *testing.T) {
 		if err := record.checkNew(); !errors.Is(err, ErrLostData) {
 			t.Errorf("%q: %v", content, err)
 		}
+	}
+}
+
+func TestRecordThatCannotBeWrittenIsAProblemUntilItCan(t *testing.T) {
+	obstacle := filepath.Join(t.TempDir(), "members") // a file in place of the directory stops root, too
+	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	record := Record{Path: filepath.Join(obstacle, "members.json"), Self: "n1", Logger: slog.New(slog.DiscardHandler)}
+	record.Keep(new(topologyOf(cluster1, 20, "n1")))
+	if problems := record.Problems(); len(problems) != 1 || problems[0].Code != cluster.CannotRestart {
+		t.Errorf("the problems are %v, want cannot_restart", problems)
+	}
+
+	if err := os.Remove(obstacle); err != nil {
+		t.Fatal(err)
+	}
+	if problems, stored := record.Problems(), memberfile.Read(record.Path); len(problems) > 0 || stored.Index != 20 {
+		t.Errorf("after the repair, the problems are %v and the file has %+v, want none and the topology", problems, stored)
 	}
 }
