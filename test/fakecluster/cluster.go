@@ -234,6 +234,15 @@ func (c *Cluster) Do(_ context.Context, command dems.Command) (frontend.Reply, e
 	if err := c.failureLocked(); err != nil {
 		return frontend.Reply{}, err
 	}
+	if command.ChecksHolder() && !feature.Has(c.machine.Level(), feature.CheckedHolders) { // as a real front end does
+		ticket := dems.Command{Op: dems.GetTicket, By: command.By, Ticket: command.Ticket}
+		found, err := c.replyLocked(c.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: ticket}).Result)
+		if err != nil || found.Result.HasTicketOfOther(command.Customer) {
+			found.Result = dems.Result{Code: dems.UnknownTicket}
+			return found, err
+		}
+		command.Customer = dems.UserID{}
+	}
 	if err := c.admitLocked(&command); err != nil {
 		return frontend.Reply{}, err
 	}
