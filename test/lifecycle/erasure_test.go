@@ -197,7 +197,7 @@ func TestNodesSweepOneAtATime(t *testing.T) {
 		}
 		e.expectNoConviction()
 
-		// The leader no longer has the first entries, not even in its cache.
+		// A node that joins later gets no old entries.
 		e.add("n4")
 		e.expectGone()
 	})
@@ -297,29 +297,34 @@ func TestHashOfAnErasedAddressGetsAnotherSweep(t *testing.T) {
 	})
 }
 
+// poll asks for new entries twice a second for the duration d, as the continuous backup does. A single request may reach
+// only a majority of the nodes.
+func poll(v *vault, d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
+		_, err := v.core.ReadLog(v.t.Context(), v.after)
+		v.must(err)
+	}
+}
+
 func TestSweepWaitsForTheLogArchive(t *testing.T) {
-	runErasing(t, 1, func(t *testing.T, e *erasing) {
+	runErasing(t, 3, func(t *testing.T, e *erasing) {
 		v := newVault(e.scenario)
 		v.saveBackup()
 		v.bookAndSaveLog()
+		poll(v, 5*time.Second)
 		e.storeContacts()
 		e.writeContact(erasure)
 		moment := offline.Cut{Index: e.Status("n1").Applied + 1}
 		e.book(e.core)
 
 		e.pass(sweepDue)
-		e.restartAll() // the node remembers the archive
+		e.restartAll() // the nodes remember the archive
 		e.pass(6 * oneDay)
 		e.expectRemaining()
 
-		// saveLog fails if there is a gap. The last request counts only once it is the lowest of a period.
-		for range 3 {
-			v.bookAndSaveLog()
-			e.pass(0)
-			_, err := e.core.ReadLog(t.Context(), v.after)
-			e.must(err)
-		}
-		e.pass(0)
+		// saveLog fails if there is a gap.
+		v.bookAndSaveLog()
+		poll(v, sweepTime)
 		v.bookAndSaveLog()
 		v.expectBookings(moment, 2)
 		v.expectBookings(offline.Cut{}, e.booked)
