@@ -190,6 +190,23 @@ func (f *nodeFlags) parse() (err error) {
 	return f.checkNewCities()
 }
 
+// checkSoleData returns an error if the only node of a cluster has lost its data directory. The node would refuse to
+// bootstrap anyway, but only after filling the directory, which keeps a restore from using it. A node with peers must
+// get that far, because they may be about to replace it.
+func (f *nodeFlags) checkSoleData() error {
+	record := memberfile.Read(f.MembersFile)
+	if !record.Exists || len(f.Peers) > 1 || len(record.Others()) > 0 {
+		return nil
+	}
+
+	entries, err := os.ReadDir(f.DataDir)
+	hasFiles := slices.ContainsFunc(entries, func(entry os.DirEntry) bool { return entry.Name() != "lost+found" })
+	if hasFiles || err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return memberfile.Refusal(node.ErrLostData, f.MembersFile, f.DataDir)
+}
+
 // errRemovedWhileRunning is the error of a node that was removed from the cluster while it was running. The process
 // then exits successfully. Starting the node again later fails with statusRemoved.
 var errRemovedWhileRunning = fmt.Errorf("%w just now", node.ErrRemoved)
@@ -239,6 +256,9 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	certificates.add("servers", credentials)
 	flags.Verifier, err = flags.newVerifier(flags.Logger)
 	if err != nil {
+		return err
+	}
+	if err := flags.checkSoleData(); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(flags.DataDir, 0o700); err != nil {

@@ -48,7 +48,7 @@ func TestSingleNodeWithoutItsDataDiskRefusesToStart(t *testing.T) {
 
 	loseDisk()
 	command := c.CommandOf("n1")
-	for range 2 { // the first attempt must leave nothing that lets the second one through
+	for range 2 { // an attempt must leave nothing that lets the next one through, or that obstructs a restore
 		got := harness.RunProgram(t, command[0], command[1:]...)
 		if got.Status != statusLostData || !strings.Contains(got.Stderr, files[0]) {
 			t.Fatalf("%v, want the status %d and the path of the members file", got, statusLostData)

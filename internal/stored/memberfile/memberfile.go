@@ -7,6 +7,7 @@ import (
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -64,6 +65,12 @@ func Read(path string) Record {
 	}
 	record.Exists = true
 	return record
+}
+
+// Refusal wraps cause with advice for a node that has a record at path, but whose data directory dir is empty.
+func Refusal(cause error, path, dir string) error {
+	return fmt.Errorf("%w, according to %s: mount its disk or move %s back. If the data is lost, restore a backup "+
+		"with demsd restore. To start again without any data, delete that file", cause, path, dir)
 }
 
 // Write stores the record at path, unless it is there already.

@@ -142,8 +142,7 @@ func (r *Record) checkNew() error {
 	if !r.recorded.Exists {
 		return nil
 	}
-	return fmt.Errorf("%w, according to %s: mount its disk or move %s back. If the data is lost, restore a backup "+
-		"with demsd restore. To start again without any data, delete that file", ErrLostData, r.Path, r.Dir)
+	return memberfile.Refusal(ErrLostData, r.Path, r.Dir)
 }
 
 // isTakenBy reports whether site, the cluster's record for this node's ID, belongs to another server. That happens if
