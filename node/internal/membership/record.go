@@ -30,9 +30,11 @@ type Record struct {
 	recorded memberfile.Record // the content of the file at the time of Load
 	restored uint64            // the index of the backup that the data directory was restored from; 0 if none
 
-	mu sync.Mutex // guards the file, from reading it until it is written
-	// unsaved is what the last write has failed to store, or nil. It changes only while mu is held.
+	// unsaved is what the last write has failed to store, or nil. It changes only while mu is held, but Problems reads it
+	// without mu, so that a slow write doesn't delay the node's status.
 	unsaved atomic.Pointer[memberfile.Record]
+
+	mu sync.Mutex // guards the file, from reading it until it is written
 }
 
 // Load reads the file. If folder is empty, Load adds the recorded members to peers, so that the node looks for its
