@@ -35,7 +35,7 @@ func findingOf(saved backupjob.Saved, next *logfile.Range) finding {
 	var unknown cluster.Digest
 	switch {
 	// Every restore creates a new ID. Until then, the ID is zero, and says nothing about which cluster this is.
-	case next.Cluster != saved.Cluster || saved.Cluster.IsZero():
+	case next.Cluster != saved.Cluster || saved.Cluster == cluster.ID{}:
 		return undecided
 	case next.After < saved.Index:
 		return lost
