@@ -205,6 +205,17 @@ func TestSecondRollbackStopsSalesAgain(t *testing.T) {
 	})
 }
 
+func TestRollbackIsReportedBeforeAnybodyWrites(t *testing.T) {
+	runOnServers(t, 1, nil, func(s *scenario) {
+		s.loseSales(func() { s.saveOn("n1") }, "n1")
+		s.core = s.RestartCore("fe1")
+		time.Sleep(3 * time.Second)
+		if !s.hasProblem(s.core, cluster.SalesStopped) {
+			t.Error("the status doesn't report sales_stopped")
+		}
+	})
+}
+
 func TestLossWithATimeInTheFutureCanBeAccepted(t *testing.T) {
 	runOnServers(t, 1, nil, func(s *scenario) {
 		lost := s.newestEntry()

@@ -102,7 +102,13 @@ func findingOf(extents *survey, err error, newest backupjob.Saved, ifBehind find
 
 // Run follows the record of the backup jobs, and decides what Compare has left open, until ctx is done.
 func (p *Proof) Run(ctx context.Context) {
+	var comparedAt uint64 // the LeaderChanges of the view at the last comparison
 	for p.Stamp != "" && ctx.Err() == nil {
+		// The status must report a loss even if nobody tries to write.
+		if view := p.Log.Members.View(); view.HasLeader() && view.HasVoters() && view.LeaderChanges != comparedAt {
+			p.Compare(ctx)
+			comparedAt = view.LeaderChanges
+		}
 		p.readFiles()
 		p.decide(ctx)
 

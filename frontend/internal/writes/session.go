@@ -163,7 +163,8 @@ func (s *session) collect(ctx context.Context) []*request {
 	for p.queue.wait(ctx) {
 		s.fillWait.wait(ctx, &p.queue)
 		view := p.members.View()
-		if !view.HasLeader() {
+		// A leader can be known before the voters are, and the comparison with the backups needs those.
+		if !view.HasLeader() || !view.HasVoters() {
 			p.members.Refresh()
 			view.AwaitChange(ctx)
 			continue

@@ -7,6 +7,9 @@ source "$CHECKOUT/test/manual/testdata/vault.sh" "$@"
 has_alarm() { prints rolled_back demsctl cluster status -o json; }
 start_dems() { systemctl start dems-node dems-frontend && eventually all_healthy; }
 
+# After a rollback, the continuous backup saves the log from index 1 again.
+has_copied_second_history() { (($(find "$vault/dems-log" -name '[!.]*-000000000001-*' | wc -l) > 1)); }
+
 # choose_history takes the history with the most tickets from the list in the error.
 choose_history() {
 	if demsd recover --backups copies/dems --log copies/dems-log --to latest.backup 2>histories; then return 1; fi
@@ -38,7 +41,8 @@ if [[ -v rolled_back ]]; then
 	eventually has_alarm
 	if as_maria --timeout 2s order put seat play/BRS:fair --customer BRSC:stray; then false; fi
 	grep -oE '[A-Z0-9]{26}' "$SCRATCH/ticket-early" | prints ADMIT demsctl --user BRSD:front check-in play/BRS:fair
-	follow test -e "$SCRATCH/var/lib/dems-backup/succeeded.rolled-back"
+	follow has_copied_second_history
+	test -e "$SCRATCH/var/lib/dems-backup/succeeded.rolled-back"
 	systemctl start dems-backup
 elif [[ ! -v stays_stopped ]]; then
 	start_dems
