@@ -67,7 +67,7 @@ dist: ## build the release files in dist/: Debian packages, archives for Linux a
 image: ## build the container image from binaries compiled on this machine
 	@rm -rf bin/image/volumes bin/image/zoneinfo
 	GOOS=linux go build -buildvcs=auto -ldflags "-s -w -funcalign=16" -o bin/image/programs/ ./cmd/...
-	@mkdir -p -m 700 $(addprefix bin/image/volumes/,authority backups backup-status data pki $(addprefix servers/,n1 n2 n3 n4 n5 n6 n7 n8 n9 fe1 fe2))
+	@mkdir -p -m 700 $(addprefix bin/image/volumes/,authority backups backup-status data members pki $(addprefix servers/,n1 n2 n3 n4 n5 n6 n7 n8 n9 fe1 fe2))
 	@chmod 755 bin/image/programs/*
 	install -m 644 "$(or $(CA_ROOTS),$(error no CA roots found: install ca-certificates, or set CA_ROOTS to a PEM file))" \
 		bin/image/ca-certificates.crt

@@ -44,6 +44,7 @@ x-node-environment: &node-environment
   DEMSD_PEERS: n1=n1:7000,n2=n2:7000,n3=n3:7000
   DEMSD_IDLE_WHEN_REMOVED: "true" # if a removed node exited, Docker would keep restarting it
   DEMSD_DATA_DIR: /data
+  DEMSD_MEMBERS_FILE: /members/members.json # keeps a node from bootstrapping an empty cluster if /data is lost
   DEMSD_BACKUP_STAMP: /backup-status/succeeded
   DEMSD_ELECTION_TIMEOUT: "${DEMSD_ELECTION_TIMEOUT:-}"
   DEMSD_PKI_DIR: /pki
@@ -122,24 +123,24 @@ services:
   n1:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n1}
-    volumes: ["n1:/data", "pki-n1:/pki:ro", *backup-status]
+    volumes: ["n1:/data", "members-n1:/members", "pki-n1:/pki:ro", *backup-status]
   n2:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n2}
-    volumes: ["n2:/data", "pki-n2:/pki:ro", *backup-status]
+    volumes: ["n2:/data", "members-n2:/members", "pki-n2:/pki:ro", *backup-status]
   n3:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n3}
-    volumes: ["n3:/data", "pki-n3:/pki:ro", *backup-status]
+    volumes: ["n3:/data", "members-n3:/members", "pki-n3:/pki:ro", *backup-status]
   n4:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n4, DEMSD_PEERS: "n1=n1:7000,n2=n2:7000,n3=n3:7000,n4=n4:7000"}
-    volumes: ["n4:/data", "pki-n4:/pki:ro", *backup-status]
+    volumes: ["n4:/data", "members-n4:/members", "pki-n4:/pki:ro", *backup-status]
     profiles: [n4]
   n5:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n5, DEMSD_PEERS: "n1=n1:7000,n2=n2:7000,n3=n3:7000,n4=n4:7000,n5=n5:7000"}
-    volumes: ["n5:/data", "pki-n5:/pki:ro", *backup-status]
+    volumes: ["n5:/data", "members-n5:/members", "pki-n5:/pki:ro", *backup-status]
     profiles: [n5]
 
   fe1:
@@ -178,6 +179,11 @@ volumes:
   pki-n5: {}
   pki-fe1: {}
   pki-fe2: {}
+  members-n1: {}
+  members-n2: {}
+  members-n3: {}
+  members-n4: {}
+  members-n5: {}
   n1: {}
   n2: {}
   n3: {}

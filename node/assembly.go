@@ -261,8 +261,9 @@ func (n *Node) assembleHealth() *health.Reporter {
 		IsAwaitedFounder: n.founders.AwaitsSelf, Certificate: config.Endpoint.CertificateProblems,
 		SnapshotFailure: n.applier.SnapshotFailure, Contradiction: n.guard.Note, RolledBack: n.former.Kept,
 		WrongClock: n.clock.Problem, TwoClusters: n.split.Problem, CrashLoop: loops.Problem, Bugs: n.applier.Problems,
-		IsLogDeleted: n.folder.Deletion.Check, IsReplaceable: n.manager.IsReplaceable, CannotRestart: n.restart.Problems,
+		IsLogDeleted: n.folder.Deletion.Check, IsReplaceable: n.manager.IsReplaceable,
 		CannotJoin: n.manager.CannotJoin, Erasure: n.sweeper.Problems,
+		CannotRestart:    func() []cluster.Problem { return append(n.restart.Problems(), n.record.Problems()...) },
 		BulletinProblems: func() []cluster.Problem { return n.gate.BulletinProblems() }, // the gate is assembled later
 	}
 	return reporter
