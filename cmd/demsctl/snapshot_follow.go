@@ -27,8 +27,8 @@ stopped. If the nodes no longer have the entries that it needs, it continues at 
 and you need a new full backup.
 
 A file is deleted once it is at least 74 hours old and a backup in --backups covers it. Files from
-before a restore are kept. If disk space is short, the command deletes the oldest hours, and then
-pauses, so that a node on the same disk can keep selling.
+before a restore are pruned by "snapshot rotate --log-archive". If disk space is short, the command
+deletes the oldest hours, and then pauses, so that a node on the same disk can keep selling.
 
 --copy-log runs after new files were saved: one call at a time, oldest hour first. A call is killed
 after a minute, and retried until it succeeds, so it should skip files that it has already copied.

@@ -29,8 +29,11 @@ timer runs this command every hour.
 
 The command keeps this cluster's 48 newest backups. It also keeps one backup per day for 30 days,
 and one per month for 12 months, including the current month. Days and months without a backup do
-not count towards these limits. It never deletes files other than this cluster's backups. If the
-cluster does not report its ID, nothing is deleted.
+not count towards these limits. If the cluster does not report its ID, nothing is deleted.
+
+If this cluster was restored from another one, that cluster's backups age in the same way, and so
+does its log in --log-archive. Its last backup and the log after it are kept for 12 months. The
+backups of any other cluster are never deleted.
 
 A backup is considered unreliable if part of the history is missing from it, if it may contain
 corrupt data, or if it comes from a newer version of DEMS than this demsctl. The command still saves
