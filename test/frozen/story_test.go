@@ -81,6 +81,9 @@ func expectEntryRefusals(expect func(format string, arguments ...any)) {
 func (r *recorder) command(line string) dems.Command {
 	words := strings.Fields(line)
 	named := map[string]string{"for": words[0]}
+	if words[1] == "cancelTicket" { // its customer is optional, and a level 11 extension
+		delete(named, "for")
+	}
 	for _, word := range words[2:] {
 		name, value, found := strings.Cut(word, "=")
 		if !found {
