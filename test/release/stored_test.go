@@ -324,7 +324,7 @@ func (c *opening) expectFrozenSales() {
 		expectReleasedPages(&c.Cluster, r)
 		expectReleasedHold(&c.Cluster)
 	}
-	if r.Level >= 9 && c.data.isCopy && c.id == "" { // otherwise the last release has run it since the restore
+	if r.Level >= 2 && c.data.isCopy && c.id == "" { // otherwise the last release has run it since the restore
 		expectNumbersSkipped(&c.Cluster)
 	}
 	c.Must("TORC0100", keyedBooking("TORC0100"))
@@ -350,7 +350,7 @@ func (c *opening) expectFrozenSales() {
 }
 
 // expectNumbersSkipped checks the first ticket of a restored cluster, which a waiting customer gets when a hold expires.
-// From level 9 on, it must not have a number that the release's cluster may have issued after the backup.
+// It must not have a number that the release's cluster may have issued after the backup.
 func expectNumbersSkipped(c *harness.Cluster) {
 	var page struct{ Bookings []struct{ Ticket uint64 } }
 	c.DecodeAs("OTWM0001", "/v1/events/seminar/OTWM130530/bookings", &page)

@@ -63,7 +63,7 @@ fails 'systemctl start dems-node: exit status 1' "$RESTORE"
 grep -q 'Nothing was changed' said
 has_tickets
 
-succeeds 'demsctl revoke TORD:front' "$RESTORE"
+succeeds 'later revocations: 1' "$RESTORE"
 has_tickets
 
 former=$(printf '%s\n' var/lib/dems.before-* | tail -1)

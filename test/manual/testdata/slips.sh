@@ -29,6 +29,8 @@ refused 'set up for BRS=Bristol' again --city BRX=Bristol
 refused 'first run systemctl stop' command demsd setup --city BRS=Bristol --zone UTC --domain mistyped.invalid
 
 # A restore that fails leaves the later sale.
+demsctl --user BRSM:maria contact put BRSC:1 --name 'Erica Erased'
+demsctl snapshot save contact.backup
 demsctl --user BRSM:maria order put later play/BRS:hamlet/stalls --customer BRSC:2
 head -c -1 practice.backup >cut.backup
 refused 'no such file' demsd restore --in-place --from mistyped.backup
@@ -40,8 +42,6 @@ eventually again
 prints later demsctl --user BRSC:2 schedule -o json
 
 # One that succeeds keeps the later revocation and erasure, and names a way back that works.
-demsctl --user BRSM:maria contact put BRSC:1 --name 'Erica Erased'
-demsctl snapshot save contact.backup
 demsctl --user BRSM:maria contact erase BRSC:1
 door=$(demsctl token --user BRSD:front)
 demsctl revoke BRSD:front
