@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -137,9 +138,7 @@ func (s *Sequel) SetState(m *Machine) {
 	s.ancestry = m.Ancestry()
 	s.oldestFact = m.oldestFact()
 	s.nodes = slices.Clone(m.registry.nodes)
-	if s.Cluster.IsZero() {
-		s.Cluster = m.topology.Cluster
-	}
+	s.Cluster = cmp.Or(s.Cluster, m.topology.Cluster)
 
 	s.contacts = make(map[dems.UserID]contactMark, m.contacts.Len())
 	for _, c := range m.contacts.All() {

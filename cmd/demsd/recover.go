@@ -296,7 +296,7 @@ func (r *recoveryResult) describe() string {
 	if r.Bookings > 0 { // on a line of its own, because scripts read the line with the number
 		text.WriteString("counting: each booked seat is one booking\n")
 	}
-	text.WriteString(describeCarryOver("to carry over", r.Head.Later))
+	text.WriteString(offline.DescribeCarryOver("to carry over", r.Head.Later))
 	for _, note := range r.Notes {
 		fmt.Fprintf(&text, "note: %s\n", note)
 	}

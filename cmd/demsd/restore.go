@@ -12,7 +12,6 @@ import (
 	"dems"
 	"dems/backup"
 	"dems/cluster"
-	"dems/fsm"
 	"dems/internal/feature"
 	"dems/internal/program/commandline"
 	"dems/internal/program/memory"
@@ -241,15 +240,7 @@ func describeRestored(f *restoreFlags, dataDir string, restored *restoreResult) 
   Guests who have checked in since then can be admitted a second time. Tell the door staff.
 If DEMS was sending email, it now sends only sign-in codes, until you run demsctl mail start. Don't run that in a rehearsal.
 `, restored.Head.ID.Index, restored.Head.ID.Digest, dataDir, restoreNotes(f.from, &restored.Contents),
-		describeCarryOver("carried over", restored.Carried), revocations)
-}
-
-// describeCarryOver returns a line about list that begins with label, or "" if list is empty.
-func describeCarryOver(label string, list fsm.CarryOver) string {
-	if list.IsEmpty() {
-		return ""
-	}
-	return fmt.Sprintf("%s: later revocations: %d; later erasures: %d\n", label, len(list.Revocations), len(list.Contacts))
+		offline.DescribeCarryOver("carried over", restored.Carried), revocations)
 }
 
 // restoreNotes returns additional lines of output about the restored backup at path, or "".

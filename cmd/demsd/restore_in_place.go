@@ -14,7 +14,6 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/cmd/demsd/internal/host"
-	"dems/fsm"
 	"dems/internal/program/commandline"
 	"dems/internal/program/memory"
 	"dems/internal/program/safetext"
@@ -107,21 +106,14 @@ func (b *backupFiller) Finish(former string, revoked []cluster.Revocation) (err 
 	_, _ = rand.Read(amendment.Seed[:]) // never fails; this node is the only initial one
 
 	if !b.flags.noCarryOver {
-		type found struct {
-			sequel fsm.Sequel
-			doubts []string
-		}
-		got, err := memory.Guard(b.ctx, func(ctx context.Context) (got found, _ error) {
-			got.sequel, got.doubts = offline.SequelIn(ctx, former)
-			return got, ctx.Err()
+		amendment.Replaced, err = memory.Guard(b.ctx, func(ctx context.Context) (offline.Replaced, error) {
+			return offline.ReadReplaced(ctx, former, revoked), ctx.Err()
 		})
 		if err != nil {
 			return fmt.Errorf("read the revocations and erasures in %s (--%s skips that): %w", former, noCarryOverFlag, err)
 		}
-		got.sequel.AddRevocations(revoked...)
-		b.warnings = got.doubts
+		b.warnings = amendment.Replaced.Doubts
 		amendment.Later = b.unpacked.Contents.Head.Later
-		amendment.Sequels = []*fsm.Sequel{&got.sequel}
 	}
 
 	if b.result, err = finishRestore(b.ctx, b.unpacked, amendment); err != nil {

@@ -68,7 +68,7 @@ func recoverDirectory(ctx context.Context, request Request, before uint64, to io
 	var sequel fsm.Sequel
 	var doubts []string
 	if before != 0 && !request.ForgetsLater {
-		sequel, doubts = SequelIn(ctx, dir)
+		sequel, doubts = sequelIn(ctx, dir)
 		sequel.IsSameLog = true
 	}
 

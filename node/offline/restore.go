@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"dems"
 	"dems/backup"
@@ -44,12 +43,18 @@ func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir st
 // Unpacked is a data directory that holds a backup, but in which no node can start yet. The caller must call Finish or
 // Abort. Restoring is atomic: even after an error, a node never starts with only part of the backup.
 type Unpacked struct {
-	*storage.Restoration
 	Contents backup.Contents
 
-	dir  string
-	from io.ReadSeeker
+	restoration *storage.Restoration
+	dir         string
+	from        io.ReadSeeker
 }
+
+// Finish makes the directory available for a node to start with.
+func (u *Unpacked) Finish() error { return u.restoration.Finish() }
+
+// Abort deletes what was written.
+func (u *Unpacked) Abort() error { return u.restoration.Abort() }
 
 // Unpack copies the backup in from into dir, which must be empty or not exist. If cities is not empty, it must match the
 // cities of the backup. It needs little memory.
@@ -70,14 +75,14 @@ func Unpack(ctx context.Context, from io.ReadSeeker, contents backup.Contents, c
 	if err := fill(ctx, restoration, dir, from, &contents); err != nil {
 		return nil, errors.Join(err, restoration.Abort())
 	}
-	return &Unpacked{Restoration: restoration, Contents: contents, dir: dir, from: from}, nil
+	return &Unpacked{Contents: contents, restoration: restoration, dir: dir, from: from}, nil
 }
 
 // Amendment says how Amend changes a backup's state.
 type Amendment struct {
-	Later   fsm.CarryOver // normally that of the backup's header
-	Sequels []*fsm.Sequel // show additional revocations and erasures
-	Seed    [16]byte      // see fsm.Machine.Amend; it must be the same for all initial nodes of a cluster
+	Later    fsm.CarryOver // normally that of the backup's header
+	Replaced Replaced      // shows additional revocations and erasures
+	Seed     [16]byte      // see fsm.Machine.Amend; it must be the same for all initial nodes of a cluster
 }
 
 // Amended is the result of Amend.
@@ -90,8 +95,8 @@ type Amended struct {
 // wouldn't. The erased contacts are then in no file of the directory. If there may be anything to do, it needs enough
 // memory for the whole state.
 func (u *Unpacked) Amend(ctx context.Context, amendment Amendment) (Amended, error) {
-	sequels := slices.DeleteFunc(slices.Clone(amendment.Sequels), (*fsm.Sequel).IsEmpty)
-	if amendment.Later.IsEmpty() && len(sequels) == 0 && fsm.SkipsNumbersItself(u.Contents.Level) {
+	sequel := &amendment.Replaced.sequel
+	if amendment.Later.IsEmpty() && sequel.IsEmpty() && fsm.SkipsNumbersItself(u.Contents.Level) {
 		return Amended{}, nil
 	}
 
@@ -99,7 +104,7 @@ func (u *Unpacked) Amend(ctx context.Context, amendment Amendment) (Amended, err
 	if err != nil {
 		return Amended{}, err
 	}
-	carried := machine.Outstanding(amendment.Later.With(machine.Missed(sequels...)))
+	carried := machine.Outstanding(amendment.Later.With(machine.Missed(sequel)))
 	applied, err := machine.Amend(carried, amendment.Seed)
 	if err != nil || machine.BackupID() == u.Contents.Head.ID {
 		return Amended{}, err
@@ -113,7 +118,7 @@ func (u *Unpacked) Amend(ctx context.Context, amendment Amendment) (Amended, err
 			return Amended{}, err
 		}
 	}
-	err = u.ReplaceState(machine.BackupID(), func(w io.Writer) error {
+	err = u.restoration.ReplaceState(machine.BackupID(), func(w io.Writer) error {
 		_, err := machine.Snapshot().WriteTo(w)
 		return err
 	})

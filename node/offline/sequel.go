@@ -20,9 +20,31 @@ import (
 // The functions in this file find the revocations and erasures in data that a restore discards. That data is often
 // damaged, or has an entry that triggers a bug. So they take what they can get, and execute as few entries as possible.
 
-// SequelIn reads the revocations and erasures in dir, the data directory of a stopped node. doubts has a note for the
+// Replaced is what a restore has learnt from the data that it replaces. The zero value shows nothing.
+type Replaced struct {
+	Doubts []string // for the operator, if some revocations or erasures may be missing
+
+	sequel fsm.Sequel
+}
+
+// ReadReplaced reads the revocations and erasures in dir, the data directory of a stopped node, and adds revoked.
+func ReadReplaced(ctx context.Context, dir string, revoked []cluster.Revocation) (replaced Replaced) {
+	replaced.sequel, replaced.Doubts = sequelIn(ctx, dir)
+	replaced.sequel.AddRevocations(revoked...)
+	return replaced
+}
+
+// DescribeCarryOver returns a line about list that begins with label, or "" if list is empty.
+func DescribeCarryOver(label string, list fsm.CarryOver) string {
+	if list.IsEmpty() {
+		return ""
+	}
+	return fmt.Sprintf("%s: later revocations: %d; later erasures: %d\n", label, len(list.Revocations), len(list.Contacts))
+}
+
+// sequelIn reads the revocations and erasures in dir, the data directory of a stopped node. doubts has a note for the
 // operator if some may be missing. It needs enough memory for the whole state, which it has released when it returns.
-func SequelIn(ctx context.Context, dir string) (sequel fsm.Sequel, doubts []string) {
+func sequelIn(ctx context.Context, dir string) (sequel fsm.Sequel, doubts []string) {
 	defer debug.FreeOSMemory()
 	if storage.IsLegacy(dir) { // that version had neither revocations nor contacts
 		return sequel, nil
