@@ -61,7 +61,7 @@ func TestBackupOfLostHistory(t *testing.T) {
 
 	saved := filepath.Join(t.TempDir(), "tonight.backup")
 	got := old.Try("snapshot", "save", saved)
-	if got.Status != exitFailed || !strings.Contains(got.Stderr, "the backup is missing 1 of") {
+	if got.Status != exitUsage || !strings.Contains(got.Stderr, "the backup is missing 1 of") {
 		t.Fatal(got)
 	}
 	if got := old.Try("snapshot", "save", "--no-history", saved+".small"); got.Status != 0 || got.Stderr != "" {
