@@ -3,6 +3,7 @@ package frontend
 import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
+	"dems/frontend/internal/writes"
 )
 
 // NodesHint says what to do if a front end cannot confirm who the cluster's nodes are.
@@ -17,12 +18,17 @@ type Standing struct {
 	Outdated error
 	// IsStopped reports whether sales and email have stopped, because the cluster was rolled back.
 	IsStopped bool
+	// MayBeRolledBack is set with IsStopped, and also while the cluster is being compared with the server's backups.
+	MayBeRolledBack bool
 }
 
 // Standing returns what the last polls have shown.
 func (c *Core) Standing() Standing {
 	view := c.members.View()
-	standing := Standing{Level: view.Level(), InTouch: view.IsInTouch(), IsStopped: c.proof.Stop() != nil}
+	standing := Standing{Level: view.Level(), InTouch: view.IsInTouch()}
+	finding := c.proof.Finding()
+	standing.IsStopped = finding == writes.LossProven
+	standing.MayBeRolledBack = finding != writes.NothingLost
 	if err := c.level.Outdated(); err != nil {
 		standing.Outdated = err
 	}

@@ -56,6 +56,8 @@ func acceptLoss(ctx context.Context, p *cli.Program, api *client.Client) (*clien
 	change := cluster.Change{Kind: cluster.AcceptLoss}
 	upgraded, err := api.UpgradeClusterTo(ctx, change.Needs())
 	if err != nil {
+		fmt.Fprintln(p.Stderr, "demsctl: to accept the loss, the cluster must first be upgraded; start, upgrade or remove any "+
+			"server that blocks that, and then run this command again")
 		return nil, err
 	}
 	fmt.Fprintf(p.Stderr, "demsctl: the cluster was upgraded to feature level %d\n", upgraded.Level)

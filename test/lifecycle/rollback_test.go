@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"dems/frontend"
 	"dems/internal/stored/backupjob"
 	"dems/internal/stored/logfile"
+	"dems/internal/wait"
 	"dems/node"
 	"dems/test/internal/story"
 	"dems/test/testcluster"
@@ -201,6 +203,46 @@ func TestSecondRollbackStopsSalesAgain(t *testing.T) {
 	runOnServers(t, 1, nil, func(s *scenario) {
 		s.change(cluster.Change{Kind: cluster.AcceptLoss})
 		s.loseSales(func() { s.saveOn("n1") }, "n1")
+		s.expectStopped(s.core)
+	})
+}
+
+// The sale is in a batch before the node stops, and the node has a leader long before it has replayed its log.
+func TestSaleThatWaitsThroughARollbackIsStopped(t *testing.T) {
+	var isRolledBack, isStalled atomic.Bool
+	slowly := func(config *node.Config) {
+		config.Proposing = func(ctx context.Context, _ []byte) error {
+			if isStalled.Load() {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		}
+		config.Applying = func(ctx context.Context, _ uint64) {
+			if isRolledBack.Load() {
+				wait.For(ctx, 100*time.Millisecond)
+			}
+		}
+	}
+
+	runOnServers(t, 1, slowly, func(s *scenario) {
+		outcome := make(chan error, 1)
+		s.loseSales(func() {
+			s.saveOn("n1")
+			isStalled.Store(true)
+			go func() {
+				_, err := story.Ask(s.core, 3*holdTime, orderOfASeat("stray"))
+				outcome <- err
+			}()
+			time.Sleep(100 * time.Millisecond)
+			s.KillNode("n1")
+			isStalled.Store(false)
+			isRolledBack.Store(true)
+		}, "n1")
+
+		err := <-outcome
+		if booked := s.succeed(dems.Command{Op: dems.GetEvent, By: manager, Event: event}).Event.Booked; err == nil || booked != 0 {
+			t.Errorf("the sale ends with %v, and %d seats are booked; want an error, and none", err, booked)
+		}
 		s.expectStopped(s.core)
 	})
 }

@@ -20,6 +20,7 @@ var (
 	errOtherEntries = errors.New("its entries differ from those of the other nodes")
 	errMayBeBehind  = dems.Errorf(dems.Unavailable, "Most nodes lack the requested log entry, and the cluster cannot "+
 		"confirm now whether it was rolled back.")
+	errLagging = dems.Errorf(dems.Unavailable, "Too few nodes have caught up with the log.")
 )
 
 // LogReader reads applied Raft entries for the continuous backup. One node provides them, and a majority confirms their
@@ -71,7 +72,11 @@ func (l *LogReader) ReadLog(ctx context.Context, after uint64) (*logfile.Confirm
 // surveyExtents asks the voters which entries they have, and for the hash of the one at request.After.
 func (l *LogReader) surveyExtents(ctx context.Context, view *members.View, request cluster.EntriesRequest) (*survey, error) {
 	extents := newSurvey(view)
-	l.ask(ctx, extents, view.Voters, request, func() certainty { return extents.ofExtent(request.After) })
+	assess := func() certainty { return extents.ofExtent(request.After) }
+	if request.IsComparison() {
+		assess = extents.ofComparison
+	}
+	l.ask(ctx, extents, view.Voters, request, assess)
 	return extents, extents.checkMajority()
 }
 
@@ -99,7 +104,7 @@ func (l *LogReader) confirmedExtents(ctx context.Context, view *members.View, re
 	// The log has an entry at after by now. Its hash shows whether it is the one that the caller knows.
 	extents, err = l.surveyExtents(ctx, view, request)
 	if err == nil && extents.isBehind(after) {
-		err = dems.Errorf(dems.Unavailable, "Too few nodes have caught up with the log.")
+		err = errLagging
 	}
 	return extents, err
 }

@@ -31,6 +31,8 @@ type survey struct {
 	majority int
 	replies  map[*members.Node]*logfile.Reply
 	failures []string
+	// isRefused is set if a voter has rejected the request for lack of a token, as version 0.12 does even with a comparison.
+	isRefused bool
 }
 
 // ask sends request to nodes, and adds their replies to s. After each, it calls assess to learn whether to wait for more.
@@ -46,10 +48,11 @@ func (l *LogReader) ask(ctx context.Context, s *survey, nodes []*members.Node, r
 	for n, answer := range members.All(ctx, l.Workers, nodes, question) {
 		if answer.Err != nil {
 			s.failures = append(s.failures, fmt.Sprintf("%s: %v", n.Name(), answer.Err))
-			continue
+			s.isRefused = s.isRefused || cluster.KindOf(answer.Err) == cluster.Unauthenticated
+		} else {
+			s.replies[n] = &answer.Value
 		}
 
-		s.replies[n] = &answer.Value
 		switch result := assess(); {
 		case result == certain:
 			return
@@ -82,6 +85,18 @@ func (s *survey) ofExtent(after uint64) certainty {
 		return usable
 	}
 	return certain
+}
+
+// ofComparison assesses replies to a comparison. Sales wait for it, so it must not wait long for a leader that has just died.
+func (s *survey) ofComparison() certainty {
+	var unknown cluster.Digest
+	switch {
+	case s.agreed(previousOf) != unknown:
+		return certain
+	case len(s.replies) >= s.majority || s.isRefused:
+		return usable
+	}
+	return uncertain
 }
 
 // ofHash assesses replies to a request for the hash of some entries. agrees reports whether a reply confirms them.

@@ -146,7 +146,8 @@ func (s *sender) work(ctx context.Context, t *table) (time.Duration, error) {
 	if isPolled {
 		found = s.poll(ctx, t)
 	}
-	if t.Head.Mode == cluster.OutboxRunning && !t.isFailing {
+	// The nodes may have been rolled back while this round was waiting for them.
+	if t.Head.Mode == cluster.OutboxRunning && !t.isFailing && !s.outbox.Cluster.Standing().MayBeRolledBack {
 		s.deliveries.start(ctx, s.withSettledEdits(ctx, t), s.windows(found.more))
 	}
 

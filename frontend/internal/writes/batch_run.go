@@ -287,8 +287,8 @@ func (r *batchRun) on(e event) bool {
 	return true
 }
 
-// proposeIfDue proposes the batch if it is idle. It reports false if all requests have been abandoned, so that nothing
-// is left to propose.
+// proposeIfDue proposes the batch if it is idle. It reports false if all requests have been abandoned or requeued, so that
+// nothing is left to propose.
 func (r *batchRun) proposeIfDue(v *members.View) (hasRequests bool) {
 	if v.Leader == nil {
 		return true
@@ -301,6 +301,15 @@ func (r *batchRun) proposeIfDue(v *members.View) (hasRequests bool) {
 	r.followLeader(v, to)
 	if r.state != idle {
 		return true
+	}
+
+	switch r.checkRollback() {
+	case Unverified: // the next VoteTimeout tries again
+		return true
+	case LossSuspected, LossProven: // the queue separates the sales from the other requests
+		r.earlier.await()
+		r.requeue(r.mayBeApplied > 0)
+		return false
 	}
 
 	// Requests whose callers have left are dropped, but only while no attempt can be in the log. After that, the nodes

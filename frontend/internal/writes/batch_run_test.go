@@ -19,8 +19,15 @@ import (
 func newTestProposer() *Proposer {
 	counts, logger := metrics.New(nil), slog.New(slog.DiscardHandler)
 	tracker := members.NewTracker(nil, nil, nil, counts, logger)
-	return NewProposer(cluster.Registration{}, tracker, nil, new(members.Acknowledged), work.NewGroup(), counts, logger)
+	proposer := NewProposer(cluster.Registration{}, tracker, nil, new(members.Acknowledged), work.NewGroup(), counts, logger)
+	proposer.Rollback = noRollback{}
+	return proposer
 }
+
+type noRollback struct{}
+
+func (noRollback) Compare(context.Context) {}
+func (noRollback) Finding() Finding        { return NothingLost }
 
 // TestBatchStates applies every event to a batch in every state.
 func TestBatchStates(t *testing.T) {

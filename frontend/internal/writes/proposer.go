@@ -121,6 +121,19 @@ func (p *Proposer) submit(ctx context.Context, command dems.Command, isProbe boo
 
 // await adds r to the queue and waits for its answer. It abandons r if ctx is done or the proposer stops first.
 func (p *Proposer) await(ctx context.Context, r *request) (Replies, error) {
+	for {
+		replies, err := p.awaitOnce(ctx, r)
+		if err != errPostponed {
+			return replies, err
+		}
+		if !wait.For(ctx, VoteTimeout) {
+			return Replies{}, r.notExecutedError()
+		}
+	}
+}
+
+// awaitOnce is await, but returns errPostponed instead of trying again.
+func (p *Proposer) awaitOnce(ctx context.Context, r *request) (Replies, error) {
 	r.done = make(chan answer, 1)
 	if !p.queue.add(r) {
 		return Replies{}, harmless.Mark(dems.Errorf(dems.Unavailable, "Too many requests are waiting for the nodes. Retry later."))
@@ -137,7 +150,9 @@ func (p *Proposer) await(ctx context.Context, r *request) (Replies, error) {
 	}
 	select { // the answer may have come at the last moment
 	case got := <-r.done:
-		return got.replies, got.err
+		if got.err != errPostponed {
+			return got.replies, got.err
+		}
 	default:
 	}
 	if last == isWaiting && !r.maybeApplied.Load() { // it is in no log, and the swap keeps it out of every batch

@@ -33,8 +33,6 @@ type session struct {
 	fillWait      fillWait
 	listeners     sync.WaitGroup // the goroutines that receive votes, and those that run batches for far nodes
 	lastSingle    time.Time      // when a batch last had a client's request that was not part of a batch stream
-	hasCompared   bool           // see compareOnce
-	comparedAt    uint64         // the LeaderChanges of the view at that time
 
 	mu           sync.Mutex
 	batches      map[uint64]*Batch // those in flight and those in decided, by number
@@ -162,16 +160,10 @@ func (s *session) collect(ctx context.Context) []*request {
 	p := s.proposer
 	for p.queue.wait(ctx) {
 		s.fillWait.wait(ctx, &p.queue)
-		view := p.members.View()
-		// A leader can be known before the voters are, and the comparison with the backups needs those.
-		if !view.HasLeader() || !view.HasVoters() {
+		if view := p.members.View(); !view.HasLeader() {
 			p.members.Refresh()
 			view.AwaitChange(ctx)
-			continue
-		}
-
-		s.compareOnce(ctx, view)
-		if requests := p.withoutStopped(p.queue.take(cluster.MaxBatchCommands)); len(requests) > 0 {
+		} else if requests := p.withoutSales(p.queue.take(cluster.MaxBatchCommands)); len(requests) > 0 {
 			fitStreams(requests, s.batchLimit(requests))
 			return requests
 		}

@@ -131,9 +131,11 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 		return c.trim(ctx, change)
 	}
 
-	// The loss includes what the requesting server has not seen, but another server or a copy may show later.
-	if now := c.Clock.Now(); change.Kind == cluster.AcceptLoss && now.After(change.Before) {
-		change.Before = now
+	// The loss includes what the requesting server has not seen, but another server or a copy may show later. Numbers
+	// are skipped only if the time advances, which it must even if a wrong clock has dated the last acceptance.
+	if change.Kind == cluster.AcceptLoss {
+		times := []time.Time{change.Before, c.Clock.Now(), view.Topology.LossAccepted.Add(time.Millisecond)}
+		change.Before = slices.MaxFunc(times, time.Time.Compare)
 	}
 
 	change.Level = cmp.Or(change.Level, cluster.MaxLevel)

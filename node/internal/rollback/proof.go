@@ -46,9 +46,7 @@ type Proof struct {
 
 // Begin compares the log with the server's backups. It must be called before Raft starts.
 func (p *Proof) Begin() {
-	if newest := backupjob.LastSaved(p.Stamp); newest.Index > p.Log.End() || newest.Contradicts(p.Log.HashAt(newest.Index)) {
-		p.missing.Store(&newest)
-	}
+	p.missing.Store(new(backupjob.LastSaved(p.Stamp)))
 	p.update()
 }
 
@@ -68,11 +66,14 @@ func (p *Proof) update() {
 		p.recorded.Store(nil)
 	}
 
-	// A node that was only behind the others catches up, and then has the entry.
-	missing := p.missing.Load()
-	if missing != nil && (!missing.Equal(newest) || missing.Hash == p.Log.HashAt(missing.Index)) {
+	// A node that was only behind the others catches up, and then has the entry, or a snapshot that includes it.
+	if missing := p.missing.Load(); missing != nil && !(missing.Equal(newest) && p.lacks(newest)) {
 		p.missing.Store(nil)
 	}
+}
+
+func (p *Proof) lacks(saved backupjob.Saved) bool {
+	return saved.Index > p.Log.End() || saved.Contradicts(p.Log.HashAt(saved.Index))
 }
 
 // IsHeld reports whether this node's server has proof of a rollback.
