@@ -56,7 +56,9 @@ func TestRolledBackDataDisksSellNothingUntilTheLossIsAccepted(t *testing.T) {
 			})
 			harness.MustSucceed(t, follower.End(syscall.SIGTERM))
 
-			whileStopped(func(dataDir, snapshot string) error { return errors.Join(os.RemoveAll(dataDir), os.Rename(snapshot, dataDir)) })
+			whileStopped(func(dataDir, snapshot string) error {
+				return errors.Join(os.RemoveAll(dataDir), os.Rename(snapshot, dataDir))
+			})
 			if got := book("TORC0002"); got.Status == 0 {
 				t.Fatalf("the only seat was sold twice: %s", got.Stdout)
 			}
