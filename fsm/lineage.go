@@ -10,6 +10,7 @@ import (
 type Lineage struct {
 	ancestry []cluster.Digest // see Machine.Ancestry
 	numbers  uint64           // how many ticket numbers were issued or skipped
+	oldest   factMark
 }
 
 // Lineage returns the lineage of the state.
@@ -18,10 +19,10 @@ func (o *Outline) Lineage() Lineage { return o.lineage }
 // DescendsFrom reports whether the cluster of l was restored from a backup of another cluster, directly or through
 // others. last must come from that cluster's last backup.
 func (l Lineage) DescendsFrom(last Lineage) bool {
-	// A cluster that has issued no ticket leaves no trace in the ancestry, but it has no sales to lose either. So any
-	// cluster that has skipped numbers, as a restore does, counts as its descendant.
+	// A cluster that has issued no ticket leaves no trace in the ancestry. Its descendant has skipped numbers, as a
+	// restore does, and has the same history, unless the cluster never had any.
 	if last.numbers == 0 {
-		return l.numbers >= minSkippedNumbers
+		return l.numbers >= minSkippedNumbers && (last.oldest == factMark{} || l.oldest == last.oldest)
 	}
 
 	shared := len(last.ancestry)

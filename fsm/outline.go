@@ -34,7 +34,7 @@ func ReadOutline(r io.Reader, cities dems.Cities) (*Outline, error) {
 	m := in.machine
 	outline := &Outline{rest: &m.state, id: cluster.BackupID{Index: m.index, Digest: digest}}
 	outline.events, outline.bookings = m.Counts()
-	outline.lineage = Lineage{ancestry: m.Ancestry(), numbers: m.lastBooking}
+	outline.lineage = Lineage{ancestry: m.Ancestry(), numbers: m.lastBooking, oldest: m.oldestFact()}
 	if err := matchDigests(in.finish(), digest); err != nil {
 		return nil, fmt.Errorf("read outline: %w", err)
 	}

@@ -24,7 +24,7 @@ import (
 
 // generations returns backups of a cluster that has sold that many tickets, of its restored copy, and of a restored copy
 // of that.
-func generations(t *testing.T, tickets int) (backups [3][]byte) {
+func generations(t *testing.T, tickets int, began time.Month) (backups [3][]byte) {
 	c, err := fakecluster.NewCluster()
 	must(t, err)
 	event := dems.EventKey{Type: dems.Seminar, ID: dems.EventID{
@@ -37,7 +37,7 @@ func generations(t *testing.T, tickets int) (backups [3][]byte) {
 		commands = append(commands, dems.Command{Op: dems.BookEvent, By: manager, Customer: customer, Event: event})
 	}
 	for _, command := range commands {
-		command.Time = time.Date(2019, 1, 1, 0, 0, 0, 0, time.UTC)
+		command.Time = time.Date(2019, began, 1, 0, 0, 0, 0, time.UTC)
 		if reply, err := c.Do(t.Context(), command); err != nil || reply.Result.Code != dems.OK {
 			t.Fatal(reply.Result.Code, err)
 		}
@@ -72,7 +72,8 @@ func (h heir) SaveBackup(_ context.Context, to string, _ client.SaveOptions) (*c
 // they don't. The heir begins on the next day.
 func TestAncestorsAge(t *testing.T) {
 	// All fake clusters begin with the same key, so sold and stranger differ only from their first restore on.
-	sold, unsold, stranger := generations(t, 1), generations(t, 0), generations(t, 1)
+	sold, unsold := generations(t, 1, time.January), generations(t, 0, time.January)
+	stranger := generations(t, 1, time.February)
 	end := time.Date(2031, 1, 30, 23, 0, 0, 0, time.UTC)
 	const all, last = "20 21 22 23", "23"
 
@@ -98,6 +99,7 @@ func TestAncestorsAge(t *testing.T) {
 		},
 
 		"a new, empty server":         {old: sold[0], heir: unsold[0], days: 370, wantBackups: all, wantLog: 2},
+		"a stranger without sales":    {old: unsold[0], heir: stranger[1], days: 370, wantBackups: all, wantLog: 2},
 		"a stranger's restored copy":  {old: sold[1], heir: stranger[2], days: 370, wantBackups: all, wantLog: 2},
 		"the old one is the restored": {old: sold[1], heir: sold[0], days: 370, wantBackups: all, wantLog: 2},
 		"its log still arrives":       {old: sold[0], heir: sold[1], lateLog: 59 * day, days: 60, wantBackups: all, wantLog: 2},
@@ -167,5 +169,18 @@ func TestAncestorsAge(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestRemoveKeepsALinkToTheBackupDirectory(t *testing.T) {
+	disk, link := t.TempDir(), filepath.Join(t.TempDir(), "backups")
+	must(t, os.Symlink(disk, link))
+	for _, name := range []string{"surplus", "kept"} {
+		must(t, os.WriteFile(filepath.Join(disk, name), nil, 0o600))
+	}
+
+	must(t, Directory("").Remove(t.Context(), []string{filepath.Join(link, "surplus")}))
+	if _, err := os.Stat(filepath.Join(link, "kept")); err != nil {
+		t.Error(err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // Store is a directory of copies. Names are relative to it, and may include subdirectories.
@@ -66,7 +67,8 @@ func (d Directory) Remove(_ context.Context, names []string) error {
 			return err
 		}
 		if path.Dir(name) != "." {
-			_ = os.Remove(filepath.Dir(f.path)) // fails if other files are left
+			// This fails if other files are left. os.Remove would delete a symbolic link to the directory even then.
+			_ = syscall.Rmdir(filepath.Dir(f.path))
 		}
 	}
 	return nil
