@@ -202,6 +202,8 @@ func (s *Sequel) lacks(c *contact) bool {
 // hasSucceeded reports whether erasure has erased c in the cluster of s.
 func (m *Machine) hasSucceeded(erasure *loggedErasure, c *contact, s *Sequel) bool {
 	switch {
+	case erasure.index <= s.index && s.contacts[c.id()] == c.mark(): // it was only a retry, whose result was replayed
+		return false
 	case !erasure.isConditional():
 		return true
 	case erasure.index <= s.index:

@@ -229,7 +229,7 @@ func describeRestored(f *restoreFlags, dataDir string, restored *restoreResult) 
 	case f.noCarryOver:
 		revocations = "Revoked tokens are valid again, unless the keys are new, and erased contacts are back. Revoke and erase them again."
 	case f.inPlace:
-		revocations = "Revocations and erasures are kept only if the backup or this server's previous data had them. Repeat any others."
+		revocations = "Revocations and erasures are kept only if the backup or the data that was just replaced had them. Repeat any others."
 	}
 
 	return fmt.Sprintf(`restored: index %d, digest %s, into %s%s

@@ -84,8 +84,13 @@ func (a *archive) recover(ctx context.Context, request Request, to io.Writer) (R
 	if err != nil {
 		return Recovered{}, err
 	}
-	if !request.ForgetsLater { // the base may itself be a recovered backup, whose later log is gone
-		r.later = r.machine.Outstanding(r.base.later.With(r.machine.Missed(sequels...)))
+	if !request.ForgetsLater {
+		r.later = r.machine.Missed(sequels...)
+		// The base may itself be a recovered backup, whose later log is gone. If the replay has continued with a cluster that
+		// was restored from it, that restore has applied its list, or was told not to.
+		if r.base.Cluster == a.history.Cluster || !r.hasApplied {
+			r.later = r.machine.Outstanding(r.base.later.With(r.later))
+		}
 	}
 	return a.finish(ctx, r, to)
 }
