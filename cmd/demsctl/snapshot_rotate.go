@@ -102,16 +102,17 @@ func reportRollback(ctx context.Context, p *cli.Program, source logarchive.Sourc
 	}
 
 	// A lower index is no proof. The new backup may come from a node that lags, and the previous one may be damaged.
-	var isLost bool
+	const unconfirmed = "demsctl: warning: the new backup seems to be behind the previous one, but a rollback could not be confirmed: %v\n"
 	previous, err := previousBackup(r.Path)
-	if err == nil {
-		isLost, err = logarchive.IsLost(ctx, source, previous)
-	}
-	switch {
-	case err != nil:
-		fmt.Fprintf(p.Stderr, "demsctl: warning: the new backup seems to be behind the previous one, but a rollback could "+
-			"not be confirmed: %v\n", err)
+	if err != nil {
+		fmt.Fprintf(p.Stderr, unconfirmed, err)
 		return nil
+	}
+
+	switch isLost, err := logarchive.IsLost(ctx, source, previous); {
+	case err != nil: // the next run compares with the new backup, so this is the last chance to raise the alarm
+		fmt.Fprintf(p.Stderr, unconfirmed, err)
+		return logarchive.RecordLoss(stamp, backupjob.Saved{Cluster: previous.Cluster, At: previous.At})
 	case !isLost:
 		fmt.Fprintln(p.Stderr, "demsctl: warning: the new backup is behind the previous one, but the nodes do not confirm a rollback")
 		return nil

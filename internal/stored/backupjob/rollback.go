@@ -66,14 +66,17 @@ func LastSaved(stamp string) Saved {
 	return newest
 }
 
-// NoteRollback records that a majority of the nodes lacks or contradicts lost, which stops sales on this server. Of
-// several losses in one cluster, it keeps the newest. The record is durable, because a job sees a rollback only once,
+// NoteRollback records that a majority of the nodes lacks or contradicts lost, which stops sales on this server. If
+// lost.Index is 0, the job has no proof, and the record only raises the alarm.
+//
+// Of several proofs in one cluster, it keeps the newest. The record is durable, because a job sees a rollback only once,
 // and then continues with the new history.
 func NoteRollback(stamp string, lost Saved) error {
 	if stamp == "" {
 		return nil
 	}
-	if known, _ := Rollback(stamp); known.Index != 0 && known.Cluster == lost.Cluster && !lost.At.After(known.At) {
+	known, _ := Rollback(stamp)
+	if known.Index != 0 && known.Cluster == lost.Cluster && (lost.Index == 0 || !lost.At.After(known.At)) {
 		return nil
 	}
 	return writeSaved(stamp+rollbackSuffix, lost)

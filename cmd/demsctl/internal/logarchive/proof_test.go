@@ -79,12 +79,6 @@ func TestNoProofWithoutALoss(t *testing.T) {
 			w.sellAndCopy(5)
 			w.restore(3, 2)
 		},
-		"a restore is undone": func(w *world) {
-			before := slices.Clone(w.entries)
-			w.restore(2, 2)
-			w.sellAndCopy(5)
-			w.with(func() { w.id, w.entries = cluster.ID{1}, before })
-		},
 		"a gap": func(w *world) {
 			w.with(func() {
 				w.sellLocked(10, nil)
@@ -124,6 +118,16 @@ func TestNoProofWithoutALoss(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReturnOfTheClusterBeforeARestoreOnlyRaisesTheAlarm(t *testing.T) {
+	inWorld(t, func(w *world) {
+		before := slices.Clone(w.entries)
+		w.restore(2, 2)
+		missing := w.sellAndCopy(5)
+		w.with(func() { w.id, w.entries = cluster.ID{1}, before })
+		w.expectProof(backupjob.Saved{Cluster: cluster.ID{1}, At: missing.At}) // a record without an index is no proof
+	})
 }
 
 func TestLossOfASavedEntryIsRecordedUntilARestore(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/stored/backupjob"
+	"dems/internal/wait"
 )
 
 const rollbackMessage = "the cluster was rolled back, and has lost saved entries; follow docs/operating/rolled-back-server.md"
@@ -60,8 +61,28 @@ func (w *witness) checkOtherCluster(ctx context.Context, id cluster.ID) (hasRetu
 	if err != nil { // an unreadable archive proves nothing, and must not keep the new log from being saved
 		return false, nil
 	}
-	_, err = w.check(ctx, last)
-	return last.Index != 0, err
+	if last.Index == 0 {
+		return false, nil
+	}
+
+	isLost, err := w.check(ctx, last)
+	if err == nil && !isLost {
+		err = w.noteReturn(ctx, last)
+	}
+	return true, err
+}
+
+// noteReturn raises the alarm if the cluster of last is really back, because the changes since the restore are then
+// missing. They are another cluster's, so they don't stop sales.
+func (w *witness) noteReturn(ctx context.Context, last backupjob.Saved) error {
+	if !wait.For(ctx, confirmPause) {
+		return ctx.Err()
+	}
+	next, err := readAfter(ctx, w.config.Source, last.Index)
+	if err == nil && next.Cluster == last.Cluster && w.newest.Cluster != last.Cluster {
+		w.unrecorded = append(w.unrecorded, backupjob.Saved{Cluster: last.Cluster, At: w.newest.At})
+	}
+	return err
 }
 
 // publish stores the losses, and then the newest entry. In the other order, a crash would leave no trace of a loss.
