@@ -150,7 +150,7 @@ services:
     volumes: ["pki-fe1:/pki:ro", *backup-status, *smtp-password, *smtp-ca]
   fe2:
     <<: *front-end
-    environment: {<<: *front-end-environment, DEMSD_ID: fe2, DEMSD_URL: "http://127.0.0.1:${DEMS_PORT_2:-8081}"}
+    environment: {<<: *front-end-environment, DEMSD_ID: fe2, DEMSD_SPARE: "true", DEMSD_URL: "http://127.0.0.1:${DEMS_PORT_2:-8081}"}
     ports: ["127.0.0.1:${DEMS_PORT_2:-8081}:8080"]
     volumes: ["pki-fe2:/pki:ro", *backup-status, *smtp-password, *smtp-ca]
     profiles: [second]

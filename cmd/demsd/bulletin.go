@@ -36,6 +36,7 @@ const (
 type serverWatch struct {
 	backupStamp  string // --backup-stamp; "" if the server takes no backups
 	domain       string // the first name in --acme-domain, or ""
+	isSpare      bool   // --spare
 	started      time.Time
 	certificates *certificates
 	verifier     *access.Verifier // nil without authentication
@@ -51,7 +52,7 @@ func (w *serverWatch) bulletin() cluster.Bulletin {
 	b := cluster.Bulletin{
 		Problems: slices.Concat(w.restart.Problems(), w.backupProblems(), w.backupSpaceProblems(),
 			w.certificateProblems()),
-		IsPermanent: w.backupStamp != "" || w.domain != "",
+		IsPermanent: !w.isSpare && (w.backupStamp != "" || w.domain != ""),
 	}
 	if w.verifier != nil {
 		b.TokenKeys = w.verifier.KeysDigest()

@@ -68,6 +68,15 @@ func TestProblemOfShortBackups(t *testing.T) {
 	wantProblem(t, w, "backups_short")
 }
 
+func TestSpareFrontEndMayStop(t *testing.T) {
+	for _, isSpare := range []bool{false, true} {
+		w := &serverWatch{backupStamp: filepath.Join(t.TempDir(), "stamp"), isSpare: isSpare, certificates: &certificates{}}
+		if got := w.bulletin().IsPermanent; got == isSpare {
+			t.Errorf("with --spare=%t, the front end is permanent: %t", isSpare, got)
+		}
+	}
+}
+
 func TestProblemsOfCertificates(t *testing.T) {
 	for days, want := range map[int]string{22: "", 20: "certificate_ending", -1: "certificate_expired"} {
 		all := &certificates{logger: slog.New(slog.DiscardHandler), registry: newRegistry()}

@@ -37,6 +37,7 @@ type frontEndFlags struct {
 	mail                        mailFlags
 	accounts                    accountFlags
 	backupStamp, membersFile    string
+	isSpare                     bool
 	redirectListen, socket      string
 	nodes, proxyProtocol        []string
 	trustedProxies              []string
@@ -107,6 +108,8 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 	set.StringVar(&flags.backupStamp, "backup-stamp", "",
 		"file that the hourly backup job touches when it succeeds, so that the front end can report on backups, and "+
 			"stop sales after a rollback; on failure, the job touches the same path with .failed appended (default: none)")
+	set.BoolVar(&flags.isSpare, "spare", false,
+		"do not report it as a problem when this front end stops, although it has --backup-stamp or --acme-domain")
 	set.BoolVar(&flags.serving.EnableFaults, "enable-faults", false,
 		"let operators inject faults into nodes through /v1/faults, for drills; the nodes also need this flag")
 	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second,
@@ -295,6 +298,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	}
 	watch := &serverWatch{
 		backupStamp: flags.backupStamp, domain: flags.acme.Domain, started: time.Now(), certificates: certificates,
+		isSpare: flags.isSpare,
 		restart: startcheck.New(logger, startChecks(&flags, frontEndCommand)...),
 	}
 	mailer, err := flags.newMailer(logger)
