@@ -5,7 +5,7 @@ import "dems/cluster"
 // acceptLoss records that the changes which a rollback has lost are given up. Their tickets' numbers are skipped, as
 // after a restore. It returns a sentence that says what it did, or "" if that loss has been accepted already.
 func (m *Machine) acceptLoss(change *cluster.Change) (done string) {
-	if !change.Before.After(m.topology.LossAccepted) {
+	if change.Before.Compare(m.topology.LossAccepted) <= 0 {
 		return ""
 	}
 

@@ -3,13 +3,15 @@ package fsm
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
 )
+
+// maxCarried limits each list of a CarryOver only formally, because a reader allocates no more than its input justifies.
+const maxCarried = 1<<31 - 1
 
 // CarryOver lists revocations and erasures that were made after a state, and that restoring it must not undo.
 type CarryOver struct {
@@ -29,22 +31,21 @@ func (c CarryOver) With(other CarryOver) CarryOver {
 
 // CarryOverFields encodes or decodes a CarryOver.
 func CarryOverFields(c *cluster.Codec, list *CarryOver) {
-	cluster.List(c, &list.Revocations, math.MaxInt32, 1, cluster.RevocationFields)
-	cluster.List(c, &list.Contacts, math.MaxInt32, 1, (*cluster.Codec).Uint)
+	cluster.List(c, &list.Revocations, maxCarried, 1, cluster.RevocationFields)
+	cluster.List(c, &list.Contacts, maxCarried, 1, (*cluster.Codec).Uint)
 }
 
 // Outstanding returns the items of list that would change m, each once and in a fixed order.
 func (m *Machine) Outstanding(list CarryOver) (left CarryOver) {
-	newest := make(map[string]cluster.Revocation)
+	newest := newSortedSet(func(a, b cluster.Revocation) bool { return a.Subject < b.Subject })
 	for _, r := range list.Revocations {
 		held, isHeld := m.revocations.held.Get(r.Subject)
-		if (!isHeld || r.Before.After(held.Before)) && r.Before.After(newest[r.Subject].Before) {
-			newest[r.Subject] = r
+		listed, _ := newest.Get(r)
+		if (!isHeld || held.Before.Before(r.Before)) && listed.Before.Before(r.Before) {
+			newest.Set(r)
 		}
 	}
-	for _, r := range newest {
-		left.Revocations = append(left.Revocations, r)
-	}
+	left.Revocations = append(left.Revocations, newest.Items()...)
 	slices.SortFunc(left.Revocations, func(a, b cluster.Revocation) int {
 		return cmp.Or(a.Before.Compare(b.Before), cmp.Compare(a.Subject, b.Subject))
 	})

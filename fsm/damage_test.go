@@ -34,7 +34,8 @@ var derivedFields = strings.Fields(`
 // uncheckedFields are neither stored nor derived. Each key is the reason why its fields need no check.
 var uncheckedFields = map[string]string{
 	"they belong to one entry": `fsm.Machine.executing fsm.Machine.refusal fsm.Machine.oversold fsm.Machine.pending
-		fsm.Machine.request fsm.Machine.idle fsm.Machine.timedWork fsm.Machine.timedFacts fsm.Machine.buffers fsm.cityState.changed`,
+		fsm.Machine.request fsm.Machine.idle fsm.Machine.timedWork fsm.Machine.timedFacts fsm.Machine.buffers fsm.cityState.changed
+		fsm.Machine.discardsContact`,
 	"they belong to the process": `fsm.Machine.limits fsm.Machine.failure fsm.Machine.trace fsm.Machine.traceWork fsm.Machine.pace
 		fsm.Machine.halfway fsm.Machine.isSalvaged fsm.Machine.planChanges fsm.keyTable.decodedUntil`,
 	"they only decide when memory is copied": `fsm.Machine.generation fsm.Machine.pictures fsm.cityState.generation

@@ -36,7 +36,7 @@ type Sequel struct {
 	ancestry           []cluster.Digest
 	oldestFact         factMark
 	nodes              []registration
-	contacts           map[dems.UserID]contactMark
+	contacts           []contactMark // sorted by customer
 }
 
 // loggedErasure is an eraseContact command in a log. It may have failed.
@@ -54,12 +54,13 @@ func (e *loggedErasure) isConditional() bool {
 
 // contactMark identifies one revision of a contact.
 type contactMark struct {
+	customer                      dems.UserID
 	revision, updated, sinceIndex uint64
 	name, address                 uint64 // hashes
 }
 
 func (c *contact) mark() contactMark {
-	return contactMark{c.revision, c.updated, c.sinceIndex, xxh3.HashString(c.name()), xxh3.HashString(c.address())}
+	return contactMark{c.id(), c.revision, c.updated, c.sinceIndex, xxh3.HashString(c.name()), xxh3.HashString(c.address())}
 }
 
 // storedBy returns an index by which c existed, although it may have changed since.
@@ -140,10 +141,27 @@ func (s *Sequel) SetState(m *Machine) {
 	s.nodes = slices.Clone(m.registry.nodes)
 	s.Cluster = cmp.Or(s.Cluster, m.topology.Cluster)
 
-	s.contacts = make(map[dems.UserID]contactMark, m.contacts.Len())
+	s.contacts = make([]contactMark, 0, m.contacts.Len())
 	for _, c := range m.contacts.All() {
-		s.contacts[c.id()] = c.mark()
+		s.contacts = append(s.contacts, c.mark())
 	}
+	slices.SortFunc(s.contacts, func(a, b contactMark) int { return a.customer.Compare(b.customer) })
+}
+
+// markOf returns the contact that the state of s has for the customer of c, and reports whether there is one.
+func (s *Sequel) markOf(c *contact) (mark contactMark, found bool) {
+	byCustomer := func(mark contactMark, customer dems.UserID) int { return mark.customer.Compare(customer) }
+	at, found := slices.BinarySearchFunc(s.contacts, c.id(), byCustomer)
+	if found {
+		mark = s.contacts[at]
+	}
+	return mark, found
+}
+
+// has reports whether the state of s has c at the same revision.
+func (s *Sequel) has(c *contact) bool {
+	theirs, _ := s.markOf(c)
+	return theirs == c.mark()
 }
 
 // IsEmpty reports whether s shows no revocation and no erasure, whichever state it is compared with.
@@ -190,7 +208,7 @@ func (m *Machine) erasedIn(s *Sequel) (revisions []uint64) {
 
 // lacks reports whether the state of s has no contact for the customer of c, or one that was stored after c was erased.
 func (s *Sequel) lacks(c *contact) bool {
-	theirs, found := s.contacts[c.id()]
+	theirs, found := s.markOf(c)
 	if !found {
 		return true
 	}
@@ -202,7 +220,7 @@ func (s *Sequel) lacks(c *contact) bool {
 // hasSucceeded reports whether erasure has erased c in the cluster of s.
 func (m *Machine) hasSucceeded(erasure *loggedErasure, c *contact, s *Sequel) bool {
 	switch {
-	case erasure.index <= s.index && s.contacts[c.id()] == c.mark(): // it was only a retry, whose result was replayed
+	case erasure.index <= s.index && s.has(c): // it was only a retry, whose result was replayed
 		return false
 	case !erasure.isConditional():
 		return true
@@ -236,7 +254,7 @@ func (m *Machine) sharedWith(s *Sequel) (index uint64) {
 
 	// A revision has the index of its entry, and no other log has one with the same time in milliseconds.
 	for _, c := range m.contacts.All() {
-		if s.contacts[c.id()] == c.mark() {
+		if s.has(c) {
 			index = max(index, c.version())
 		}
 	}
@@ -261,8 +279,8 @@ func (m *Machine) hasDivergedFrom(s *Sequel) bool {
 		}
 	}
 
-	for customer, theirs := range s.contacts {
-		c, _ := m.contacts.find(customer)
+	for _, theirs := range s.contacts {
+		c, _ := m.contacts.find(theirs.customer)
 		if theirs.revision/revisionsPerEntry <= m.index && (c == nil || c.mark() != theirs) {
 			return true
 		}
