@@ -81,9 +81,6 @@ func expectEntryRefusals(expect func(format string, arguments ...any)) {
 func (r *recorder) command(line string) dems.Command {
 	words := strings.Fields(line)
 	named := map[string]string{"for": words[0]}
-	if words[1] == "cancelTicket" { // its customer is optional, and a level 11 extension
-		delete(named, "for")
-	}
 	for _, word := range words[2:] {
 		name, value, found := strings.Cut(word, "=")
 		if !found {
@@ -101,6 +98,10 @@ func (r *recorder) command(line string) dems.Command {
 	request.OldEventType, request.OldEventID, _ = strings.Cut(named["old"], "/")
 	if r.later != nil {
 		r.later.setParameters(&request, named)
+	}
+	if request.Op == "cancelTicket" { // below level 11, it has no customer
+		request.CustomerID = ""
+		request.Given &^= 1 << dems.ParamCustomerID
 	}
 
 	parse := r.machine.Cities().Parse
@@ -273,6 +274,9 @@ func (r *recorder) flawed(command dems.Command) {
 	var commands []dems.Command
 	for _, flaw := range flaws {
 		flaw(&command)
+		if command.Op.String() == "cancelTicket" { // below level 11, its entries have no customer
+			command.Customer = dems.UserID{}
+		}
 		commands = append(commands, command)
 	}
 	r.batch(commands...)
