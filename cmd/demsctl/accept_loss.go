@@ -33,7 +33,7 @@ Without --yes, the command changes nothing, and exits with status 2.`,
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if !*yes {
 			return errors.New("nothing was changed: confirm with --yes that the seats of the lost tickets may be sold again. " +
-				"A cluster below feature level 11 is also upgraded, which cannot be undone.")
+				"A cluster below feature level 11 is also upgraded, which cannot be undone")
 		}
 
 		accept := func(api *client.Client, ctx context.Context) (*client.LossAccepted, error) {

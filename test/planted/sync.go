@@ -15,5 +15,5 @@ var (
 	// UnsyncedFile gives small files, such as node.json, their name before their content is on the disk.
 	UnsyncedFile = Syncs.add("unsynced-file",
 		after("internal/stored/durable/file.go", "file.Write(piece); err != nil {\n\t\t\tbreak\n\t\t}\n\t}",
-			"return errors.Join(err, file.Close(), Rename(next, path))"))
+			"return errors.Join(err, file.Close())"))
 )
