@@ -20,6 +20,24 @@ func TestMistakesOnOneServer(t *testing.T) {
 	}
 }
 
+// TestGoingLiveEndsWithWorkingMail follows going-live.md with email turned on, which its practice restore pauses.
+func TestGoingLiveEndsWithWorkingMail(t *testing.T) {
+	t.Parallel()
+	const heading = "\n## Restore a backup\n"
+	const turnOn = `<!-- test: demsd setup --smtp "$SMTP" --mail-from tickets@example.org; eventually sends_mail -->`
+	const sendsMail = `sends_mail() { prints '"state": ?"on"' demsctl mail status -o json; }` + "\n"
+
+	before, after, found := strings.Cut(read(t, "docs/box-office/going-live.md"), heading)
+	if !found {
+		t.Fatalf("the page has no heading %q", heading)
+	}
+	s := newShell(t)
+	script := setMailServer(s, testmail.Start(t, testmail.Config{})) + sendsMail + scriptOf(t, before, turnOn, heading, after)
+	if err := s.Run(script + "\nsends_mail"); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestMistakesWhileJoining makes an operator's typical mistakes while growing a cluster from one server to three.
 func TestMistakesWhileJoining(t *testing.T) {
 	runOnServers(t, "test/manual/testdata/joins.sh")
