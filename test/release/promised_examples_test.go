@@ -18,6 +18,13 @@ var exemptPages = map[string]string{
 	"docs/operating/upgrade.md": "its only example raises a running cluster from level 1, and no cluster serves below the floor",
 }
 
+// upgradeSteps make the changes that the changelog asks of a program, in the last release's pages that are affected.
+var upgradeSteps = map[string]*strings.Replacer{
+	// demsd dev requires tokens for restored data.
+	"docs/operating/disaster-recovery.md": strings.NewReplacer(
+		"demsctl --endpoint 127.0.0.1:8081", "DEMS_KEY=before/pki/tokens.key demsctl --endpoint 127.0.0.1:8081"),
+}
+
 // TestPromisedExamples runs the examples of the last release's pages with the binaries and the Go module of this version,
 // and expects the output that they show.
 func TestPromisedExamples(t *testing.T) {
@@ -62,7 +69,11 @@ func TestPromisedExamplesWithReleasedClients(t *testing.T) {
 func followPages(t *testing.T, source, programs, prefix string) {
 	followed := 0
 	for _, name := range userPages(t) {
-		p, err := pages.Parse(name, readReleased(t, name))
+		text := readReleased(t, name)
+		if step := upgradeSteps[name]; step != nil {
+			text = step.Replace(text)
+		}
+		p, err := pages.Parse(name, text)
 		harness.MustSucceed(t, err)
 		if !strings.HasPrefix(name, prefix) || exemptPages[name] != "" || !slices.ContainsFunc(p.Blocks, pages.Block.Runs) {
 			continue
