@@ -216,6 +216,11 @@ func (b *boxOffice) request() (dems.Op, map[string]string) {
 	case dems.SetTicketType: // always another type than before, so that the ticket has to be sent again
 		number, _ := strconv.ParseUint(p["ticket"], 10, 64)
 		p["ticketType"] = map[bool]string{true: "Child", false: "Adult"}[b.state.tickets[number].ticketType == "Adult"]
+	case dems.CancelTicket: // with another customer, it would only fail
+		number, _ := strconv.ParseUint(p["ticket"], 10, 64)
+		if chosen, isValid := b.state.tickets[number]; isValid {
+			p["customerID"] = chosen.customer
+		}
 	case dems.ReleaseHold:
 		reuseTargetOf(dems.HoldSeat)
 	case dems.LeaveWaitlist:
