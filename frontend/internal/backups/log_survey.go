@@ -42,6 +42,9 @@ func (l *LogReader) ask(ctx context.Context, s *survey, nodes []*members.Node, r
 	defer cancel()
 
 	question := func(ctx context.Context, n *members.Node) (logfile.Reply, error) {
+		if request.Last == 0 && !request.IsComparison() {
+			return l.askToTheEnd(ctx, n, request)
+		}
 		return n.Replica.Entries(ctx, request)
 	}
 	var grace *time.Timer
@@ -60,6 +63,27 @@ func (l *LogReader) ask(ctx context.Context, s *survey, nodes []*members.Node, r
 			grace = time.AfterFunc(minorityGrace, cancel)
 			defer grace.Stop()
 		}
+	}
+}
+
+// askToTheEnd sends request to n, and lets the call finish even if ctx is done first. Such a request also tells a node how
+// far the continuous backup is, for which its sweep waits. So it must reach a node that is always slower than the majority.
+func (l *LogReader) askToTheEnd(ctx context.Context, n *members.Node, request cluster.EntriesRequest) (logfile.Reply, error) {
+	answered := make(chan members.Answer[logfile.Reply], 1)
+	l.Workers.Start(func(running context.Context) {
+		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), ConfirmTimeout) // ctx has the caller's token
+		defer cancel()
+		defer context.AfterFunc(running, cancel)()
+
+		reply, err := n.Replica.Entries(call, request)
+		answered <- members.Answer[logfile.Reply]{Value: reply, Err: err}
+	})
+
+	select {
+	case answer := <-answered:
+		return answer.Value, answer.Err
+	case <-ctx.Done():
+		return logfile.Reply{}, ctx.Err()
 	}
 }
 
