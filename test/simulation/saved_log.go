@@ -41,7 +41,7 @@ func (s *simulation) newSavedLog() *savedLog {
 	for number := range stampedServers {
 		l.stamps = append(l.stamps, s.BackupStamp(frontEndName(number)))
 	}
-	other := backupjob.Saved{Cluster: cluster.ID{1}, Index: 1 << 40, At: time.Now()}
+	other := backupjob.Saved{Cluster: cluster.ID([]byte("another cluster.")), Index: 1 << 40, At: time.Now()}
 	if err := backupjob.NoteRollback(l.stamps[0], other); err != nil {
 		s.history.fail("the record of another cluster cannot be written: %v", err)
 	}
