@@ -28,6 +28,8 @@ const (
 	lostBookings = 20
 	// n3KeepsLostData are the states once n3 has been replaced, and keeps what the others have lost.
 	n3KeepsLostData = "healthy, healthy, healthy rolled_back"
+	// n3KeepsLostAndOlderData are those states if n3 also has the data from an earlier replacement, in replaced-1/.
+	n3KeepsLostAndOlderData = n3KeepsLostData + " old_data_kept"
 )
 
 var n1AndN2 = []cluster.NodeID{"n1", "n2"}
@@ -181,7 +183,7 @@ func TestLostEntriesStayUntilAnOperatorTakesThem(t *testing.T) {
 		h.loseBookings(noElections, n1AndN2...)
 		h.startAndSettle(n1AndN2...)
 		h.StartNode("n3")
-		h.awaitStates(n3KeepsLostData)
+		h.awaitStates(n3KeepsLostAndOlderData)
 		h.wantProblemShown("n3", "rolled_back", "demsd recover --data-dir DATA-DIR/replaced")
 		h.wantBookings("n3", "replaced-1", 3) // the data from the first replacement was renamed
 
@@ -192,10 +194,13 @@ func TestLostEntriesStayUntilAnOperatorTakesThem(t *testing.T) {
 		h.startAndSettle("n3")
 		h.replace("n3")
 		time.Sleep(3 * time.Second)
-		h.awaitStates(n3KeepsLostData)
+		h.awaitStates(n3KeepsLostAndOlderData)
 		h.wantBookings("n3", "replaced", 3+lostBookings)
 
 		h.must(os.Rename(replaced, filepath.Join(h.t.TempDir(), "saved")))
+		for _, older := range []string{"replaced-1", "replaced-2"} {
+			h.must(os.RemoveAll(filepath.Join(h.Dir("n3"), older)))
+		}
 		h.awaitStates(allHealthy)
 	})
 }
@@ -275,7 +280,7 @@ func TestThirdNodeThatWasReplacedInTheLostHistory(t *testing.T) {
 
 		h.startAndSettle(n1AndN2...)
 		h.StartNode("n3")
-		h.awaitStates(n3KeepsLostData)
+		h.awaitStates(n3KeepsLostAndOlderData)
 		h.wantBookings("n3", "replaced", lostBookings)
 		h.wantServed()
 	})
