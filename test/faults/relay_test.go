@@ -3,7 +3,9 @@
 package faults
 
 import (
+	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -75,6 +77,57 @@ func TestKilledRelayLosesNothing(t *testing.T) {
 	all := harness.RunProgram(t, harness.Demsctl(), "changes", "--endpoint", c.URL, "-o", "json")
 	if want := strings.Split(strings.TrimSpace(all.Stdout), "\n"); !slices.Equal(accepted, want) {
 		t.Errorf("the receiver has\n%s\nand the cluster\n%v", strings.Join(accepted, "\n"), all)
+	}
+}
+
+// TestWebhookIDsDoNotRepeatAfterARollback rolls back a server's whole disk, which also has the relay's cursor.
+func TestWebhookIDsDoNotRepeatAfterARollback(t *testing.T) {
+	t.Parallel()
+	const sales = 10 // more than the entries that a restart and the accepted loss add
+	s := startCopyingServer(t, 1)
+	url, next := harness.ReceiveWebhooks(t)
+	secret := filepath.Join(s.disk, "secret")
+	harness.MustSucceed(t, os.WriteFile(secret, []byte(harness.RelaySecret+"\n"), 0o600))
+	command := []string{harness.Demsctl(), "changes", "--follow", "--post", url, "--cursor", filepath.Join(s.disk, "cursor"),
+		"--secret-file", secret, "--op", "bookEvent"}
+
+	// sellAndRelay returns the webhook ID of each new sale, by its position in the change feed.
+	sellAndRelay := func(count int) map[string]string {
+		relay := harness.StartChild(t, t.TempDir(), s.environment, command...)
+		defer relay.Kill()
+		ids := map[string]string{}
+		for range count {
+			for customer := s.sell(); ; { // the relay may first send an earlier sale
+				hook := next()
+				close(hook.Accept)
+				var change struct{ ID, CustomerID string }
+				harness.MustSucceed(t, json.Unmarshal([]byte(hook.Body), &change))
+				if change.CustomerID == customer {
+					ids[change.ID] = hook.ID
+					break
+				}
+			}
+		}
+		return ids
+	}
+
+	sellAndRelay(1)
+	s.whileStopped(takeDiskSnapshot)
+	lost := sellAndRelay(sales)
+	s.sellAndAwaitCopy()
+	s.whileStopped(putBackDiskSnapshot)
+	s.awaitProblem("sales_stopped")
+	s.Demsctl("cluster", "accept-loss", "--yes")
+
+	lostIDs, reusesPosition := slices.Collect(maps.Values(lost)), false
+	for position, id := range sellAndRelay(sales) {
+		reusesPosition = reusesPosition || lost[position] != ""
+		if slices.Contains(lostIDs, id) {
+			t.Errorf("the new sale at %s has the webhook ID %s of a lost one", position, id)
+		}
+	}
+	if !reusesPosition {
+		t.Errorf("no new sale has the position of a lost one, so this test proves nothing: %v", lost)
 	}
 }
 

@@ -107,6 +107,14 @@ func (s *copyingServer) expectProof(want bool) {
 	}
 }
 
+// awaitProblem waits until the status has a problem with code.
+func (s *copyingServer) awaitProblem(code string) {
+	s.T.Helper()
+	harness.Eventually(s.T, harness.ReadyDeadline, "the problem "+code, func() error {
+		return checkContains(s.Try("cluster", "status", "-o", "json").Stdout, code)
+	})
+}
+
 // TestCopiesProveRollbackOfTheOnlyServer can reach the copies only when the nodes have compacted the lost indexes.
 func TestCopiesProveRollbackOfTheOnlyServer(t *testing.T) {
 	t.Parallel()
@@ -134,9 +142,7 @@ func TestCopiesProveRollbackOfTheOnlyServer(t *testing.T) {
 
 	harness.MustSucceed(t, os.Rename(s.vault+".unreachable", s.vault))
 	s.expectProof(true)
-	harness.Eventually(t, harness.ReadyDeadline, "the alarm", func() error {
-		return checkContains(s.Try("cluster", "status", "-o", "json").Stdout, "rolled_back")
-	})
+	s.awaitProblem("rolled_back")
 }
 
 func TestCopiesProveNothingIfOneServerOfThreeIsRolledBack(t *testing.T) {
