@@ -18,8 +18,7 @@ import (
 	"dems/test/internal/harness"
 )
 
-// copyingServer is the machine of the node n1, with the example in backup.conf. rsync is real, but its remote shell runs
-// the other side in the directory vault, and fails while that is missing.
+// copyingServer is the machine of the node n1. It copies its log archive into the directory vault.
 type copyingServer struct {
 	*harness.ProcessCluster
 	disk, vault string // disk has the log archive and the stamp
@@ -28,28 +27,41 @@ type copyingServer struct {
 	sold        int
 }
 
-func startCopyingServer(t *testing.T, nodes int, environment ...string) *copyingServer {
+// newCopyingServer returns a server with an event, but without copy commands. Its continuous backup is not running yet.
+func newCopyingServer(t *testing.T, nodes int, environment ...string) *copyingServer {
 	dir := t.TempDir()
 	s := &copyingServer{
 		ProcessCluster: harness.StartProcesses(t, nodes, environment...),
 		disk:           filepath.Join(dir, "disk"), vault: filepath.Join(dir, "vault"),
 	}
-	shell := filepath.Join(dir, "remote-shell") // its arguments are -l USER HOST COMMAND...
-	example, err := os.ReadFile("../../packaging/backup.conf")
-	harness.MustSucceed(t, errors.Join(err, os.Mkdir(s.disk, 0o700), os.Mkdir(s.vault, 0o700),
-		os.WriteFile(shell, []byte(`shift 3 && cd "`+s.vault+`" && exec "$@"`), 0o600)))
-
-	s.environment = []string{"DEMS_ENDPOINTS=" + s.URL, "DEMS_KEY=" + s.TokenKey(), "RSYNC_RSH=sh " + shell}
-	for _, match := range regexp.MustCompile(`(?m)^#(DEMSCTL_\w+=)'(.*)'$`).FindAllStringSubmatch(string(example), -1) {
-		s.environment = append(s.environment, match[1]+match[2])
-	}
-
+	harness.MustSucceed(t, errors.Join(os.Mkdir(s.disk, 0o700), os.Mkdir(s.vault, 0o700)))
+	s.environment = []string{"DEMS_ENDPOINTS=" + s.URL, "DEMS_KEY=" + s.TokenKey()}
 	s.Environment = append(s.Environment, "DEMSD_BACKUP_STAMP="+s.stamp()) // for the processes that are restarted
 
 	s.Demsctl("--user", "TORM0001", "event", "add", "TORM100531", "seminar", "--capacity", "1000")
+	return s
+}
+
+// startCopyingServer starts a server with the example in backup.conf. rsync is real, but its remote shell runs the other
+// side in the directory vault, and fails while that is missing.
+func startCopyingServer(t *testing.T, nodes int, environment ...string) *copyingServer {
+	s := newCopyingServer(t, nodes, environment...)
+	shell := filepath.Join(t.TempDir(), "remote-shell") // its arguments are -l USER HOST COMMAND...
+	example, err := os.ReadFile("../../packaging/backup.conf")
+	harness.MustSucceed(t, errors.Join(err, os.WriteFile(shell, []byte(`shift 3 && cd "`+s.vault+`" && exec "$@"`), 0o600)))
+	s.environment = append(s.environment, "RSYNC_RSH=sh "+shell)
+	s.useCommands(example, `(?m)^#(DEMSCTL_\w+=)'(.*)'$`)
+
 	s.follow()
 	s.sellAndAwaitCopy()
 	return s
+}
+
+// useCommands sets the variables that pattern finds in text. Its two groups are the name with its "=", and the value.
+func (s *copyingServer) useCommands(text []byte, pattern string) {
+	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1) {
+		s.environment = append(s.environment, match[1]+match[2])
+	}
 }
 
 func (s *copyingServer) stamp() string { return filepath.Join(s.disk, "succeeded") }
@@ -154,4 +166,38 @@ func TestCopiesProveNothingIfOneServerOfThreeIsRolledBack(t *testing.T) {
 	s.whileStopped(putBackDiskSnapshot)
 	s.expectProof(false)
 	s.sellAndAwaitCopy()
+}
+
+// TestEncryptedCopiesProveRollback follows the manual's recipe for cloud storage. rclone is real, but its remote cloud is a
+// directory. Unlike the recipe for rsync, this one puts the log into a subdirectory for each server.
+func TestEncryptedCopiesProveRollback(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/operating/backup-and-recovery.md")
+	harness.MustSucceed(t, err)
+	createKey := regexp.MustCompile("rclone mkdir cloud:[^`]*").Find(page)
+
+	s := newCopyingServer(t, 1)
+	config := "RCLONE_CONFIG=" + filepath.Join(t.TempDir(), "rclone.conf")
+	harness.RunTool(t, "", "env", config, "sh", "-ec", `rclone config create cloud alias remote="$0"; `+string(createKey), s.vault)
+	s.environment = append(s.environment, config)
+	s.useCommands(page, `(?m)^ *(DEMSCTL_\w+=)'(rclone .*)'$`)
+	sellAndAwaitCopy := func() {
+		_, name, _ := strings.Cut(s.sell(), ":")
+		harness.Eventually(t, harness.ReadyDeadline, "the copy of "+name, func() error {
+			if got := harness.RunProgram(t, "env", config, "rclone", "cat", "vault:dems-log"); !strings.Contains(got.Stdout, name) {
+				return errors.New(got.Stderr + harness.Tail(filepath.Join(s.disk, "journal/log")))
+			}
+			return nil
+		})
+	}
+
+	s.follow()
+	sellAndAwaitCopy()
+	s.whileStopped(takeDiskSnapshot)
+	s.expectProof(false)
+	sellAndAwaitCopy()
+
+	s.whileStopped(putBackDiskSnapshot)
+	s.expectProof(true)
+	s.awaitProblem("sales_stopped")
 }
