@@ -258,6 +258,29 @@ func TestRollbackIsReportedBeforeAnybodyWrites(t *testing.T) {
 	})
 }
 
+// Sales would otherwise resume with the numbers of the lost tickets.
+func TestDeletingTheProofResumesNothing(t *testing.T) {
+	for suffix, save := range map[string]func(string, backupjob.Saved) error{
+		".saved": backupjob.SetSaved, ".rolled-back": backupjob.NoteRollback,
+	} {
+		t.Run(suffix, func(t *testing.T) {
+			runOnServers(t, 1, nil, func(s *scenario) {
+				stamp := s.BackupStamp("n1")
+				s.loseSales(func() { s.check(save(stamp, s.newestEntry())) }, "n1")
+				s.expectStopped(s.core)
+
+				s.check(os.Remove(stamp + suffix))
+				s.expectWaiting(1)
+				s.expectStopped(s.core)
+
+				s.change(cluster.Change{Kind: cluster.AcceptLoss})
+				s.sellSeat("next")
+				s.expectWaiting(0)
+			})
+		})
+	}
+}
+
 func TestLossWithATimeInTheFutureCanBeAccepted(t *testing.T) {
 	runOnServers(t, 1, nil, func(s *scenario) {
 		lost := s.newestEntry()

@@ -28,6 +28,8 @@ type Proof struct {
 	Logger *slog.Logger
 
 	stopped condition.Condition
+	// reading keeps the results of readFiles in order. It is not mu, which every sale needs, because the disk may be slow.
+	reading sync.Mutex
 
 	mu         sync.Mutex
 	record     backupjob.Saved // the loss that a job has found
@@ -104,14 +106,27 @@ func (p *Proof) Run(ctx context.Context) {
 	}
 }
 
-// readFiles updates the record, and returns the newest saved entry.
+// readFiles updates the record, and returns the newest saved entry. A proof outlasts its file, because sales must not
+// resume before the lost ticket numbers have been skipped.
 func (p *Proof) readFiles() (newest backupjob.Saved) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.reading.Lock()
+	defer p.reading.Unlock()
 
 	// A job records a loss before it saves a later entry, so this order cannot miss both.
 	newest = backupjob.LastSaved(p.Stamp)
-	p.record, p.hasRecord = backupjob.Rollback(p.Stamp)
+	record, hasRecord := backupjob.Rollback(p.Stamp)
+	topology := &p.Log.Members.View().Configuration.Topology
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if isProof := p.record.Index != 0 && p.record.Concerns(topology); !isProof || record.Index != 0 {
+		p.record = record
+		p.hasRecord = hasRecord
+	}
+	if newest.Index == 0 {
+		newest = p.newest
+	}
 	if !newest.Equal(p.newest) && p.finding != writes.Unverified {
 		p.finding = writes.NothingLost
 	}
