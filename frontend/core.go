@@ -150,7 +150,8 @@ func assemble(config Config) *Core {
 
 	log := &backups.LogReader{
 		Members: tracker, WrongRead: strikes.WrongRead, LatestIndex: asker.LatestIndex, Workers: group,
-		Sources: &hedge.Sources{Workers: group, Judge: strikes, Kind: cluster.EntriesRead},
+		Sources:   &hedge.Sources{Workers: group, Judge: strikes, Kind: cluster.EntriesRead},
+		Lingering: make(chan struct{}, backups.MaxLingering),
 	}
 	proof := &backups.Proof{Stamp: config.BackupStamp, Log: log, Logger: logger}
 	writer.Rollback = proof

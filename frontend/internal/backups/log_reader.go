@@ -33,6 +33,8 @@ type LogReader struct {
 	LatestIndex func(ctx context.Context) (uint64, error)
 	// WrongRead is called for a node that has provided other entries than the majority; see judge.Judge.WrongRead.
 	WrongRead func(voter cluster.Incarnation, read cluster.Read, evidence quorum.Evidence)
+	// Lingering is a semaphore with the capacity MaxLingering.
+	Lingering chan struct{}
 
 	// turn selects the node that is asked first. The nodes take turns, so that the entries of each are compared.
 	turn atomic.Uint64

@@ -89,6 +89,7 @@ func readerOf(t *testing.T, nodes ...logNode) *LogReader {
 	t.Cleanup(workers.Stop)
 	return &LogReader{
 		Members: voters, Workers: workers, Sources: &hedge.Sources{Workers: workers, Judge: noLinger{}},
+		Lingering:   make(chan struct{}, MaxLingering),
 		WrongRead:   func(cluster.Incarnation, cluster.Read, quorum.Evidence) {},
 		LatestIndex: func(context.Context) (uint64, error) { return newest + 1, nil },
 	}

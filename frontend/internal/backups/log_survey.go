@@ -17,6 +17,9 @@ import (
 // One of that majority may be lying.
 const minorityGrace = 100 * time.Millisecond
 
+// MaxLingering limits the requests that a LogReader lets finish after it has stopped waiting for them.
+const MaxLingering = 64
+
 // certainty says whether a survey needs more replies.
 type certainty uint8
 
@@ -70,7 +73,7 @@ func (l *LogReader) ask(ctx context.Context, s *survey, nodes []*members.Node, r
 // far the continuous backup is, for which its sweep waits. So it must reach a node that is always slower than the majority.
 func (l *LogReader) askToTheEnd(ctx context.Context, n *members.Node, request cluster.EntriesRequest) (logfile.Reply, error) {
 	answered := make(chan members.Answer[logfile.Reply], 1)
-	l.Workers.Start(func(running context.Context) {
+	isStarted := l.Workers.StartLimited(l.Lingering, func(running context.Context) {
 		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), ConfirmTimeout) // ctx has the caller's token
 		defer cancel()
 		defer context.AfterFunc(running, cancel)()
@@ -78,6 +81,9 @@ func (l *LogReader) askToTheEnd(ctx context.Context, n *members.Node, request cl
 		reply, err := n.Replica.Entries(call, request)
 		answered <- members.Answer[logfile.Reply]{Value: reply, Err: err}
 	})
+	if !isStarted {
+		return n.Replica.Entries(ctx, request)
+	}
 
 	select {
 	case answer := <-answered:
