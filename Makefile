@@ -36,7 +36,7 @@ CA_ROOTS ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/t
 # The time zone database to copy into the image.
 TIME_ZONES ?= /usr/share/zoneinfo
 COMPOSE = $(shell if docker compose version >/dev/null 2>&1; then echo docker compose; else echo docker-compose; fi)
-# Only the pki service mounts the volume with the token-signing key.
+# No server mounts the volume with the token-signing key.
 TOKEN = $(COMPOSE) run --rm -T pki pki token --authority-dir /authority
 
 .PHONY: build
