@@ -41,7 +41,7 @@ func findingOf(saved backupjob.Saved, next *logfile.Range) finding {
 		return lost
 	case next.After > saved.Index || saved.Hash == unknown || next.Previous == unknown:
 		return undecided
-	case next.Previous != saved.Hash:
+	case saved.Contradicts(next.Previous):
 		return lost
 	}
 	return kept
