@@ -116,6 +116,27 @@ func TestMissedErasures(t *testing.T) {
 	}
 }
 
+// The operator has restored a backup without Bob, and has kept Ann with --no-carry-over.
+func TestMissedBeforeAnEarlierRestore(t *testing.T) {
+	s := maxLevelScenario(t)
+	s.ok(putName("ann", "Ann"), s.event("pan", 9, dems.Details{}))
+	tooOld := s.branch(t)
+	s.ok(putName("bob", "Bob"), putName("cat", "Cat"))
+
+	var earlier, current Sequel
+	original := s.branch(t)
+	original.ok(erasure("ann"), erasure("bob"))
+	original.revoke("TORM:tom", upToNow)
+	earlier.SetState(original.machine)
+	tooOld.amend(CarryOver{})
+	current.SetState(tooOld.machine)
+
+	got := s.machine.MissedBefore(&current, &earlier)
+	if !slices.Equal(s.erasedBy(got), []string{"bob"}) || len(got.Revocations) != 0 {
+		t.Errorf("got the erasures %v and the revocations %v, want only Bob's erasure", s.erasedBy(got), got.Revocations)
+	}
+}
+
 // A new server has the same customer IDs for other people. Its revocations count, because they concern its own keys.
 func TestUnrelatedClusterErasesNobody(t *testing.T) {
 	s := maxLevelScenario(t)

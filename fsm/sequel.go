@@ -178,6 +178,18 @@ func (m *Machine) Missed(sequels ...*Sequel) (missed CarryOver) {
 	return m.Outstanding(missed)
 }
 
+// MissedBefore is like Missed, for the sequels of data that earlier restores have set aside. current is that of the data
+// which has replaced it. It has the last word, because an operator may have undone a revocation or an erasure on purpose.
+// So the result has only contacts that current lacks, as it does after the restore of a backup that was too old.
+func (m *Machine) MissedBefore(current *Sequel, earlier ...*Sequel) (missed CarryOver) {
+	for _, c := range m.contactsAt(m.Missed(earlier...).Contacts) {
+		if _, isKept := current.markOf(c); !isKept {
+			missed.Contacts = append(missed.Contacts, c.revision)
+		}
+	}
+	return missed
+}
+
 // erasedIn returns the revisions of the contacts of m that s has erased. When in doubt, it leaves a contact alone: an
 // operator can erase it again, but nobody could bring it back.
 func (m *Machine) erasedIn(s *Sequel) (revisions []uint64) {

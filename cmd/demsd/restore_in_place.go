@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems/backup"
-	"dems/cluster"
 	"dems/cmd/demsd/internal/host"
 	"dems/internal/program/commandline"
 	"dems/internal/program/memory"
@@ -101,16 +100,16 @@ func (b *backupFiller) Fill(dir string) error {
 }
 
 // Finish implements host.Filler.
-func (b *backupFiller) Finish(former string, revoked []cluster.Revocation) (err error) {
+func (b *backupFiller) Finish(previous host.Previous) (err error) {
 	var amendment offline.Amendment
 	_, _ = rand.Read(amendment.Seed[:]) // never fails; this node is the only initial one
 
 	if !b.flags.noCarryOver {
 		amendment.Replaced, err = memory.Guard(b.ctx, func(ctx context.Context) (offline.Replaced, error) {
-			return offline.ReadReplaced(ctx, former, revoked), ctx.Err()
+			return offline.ReadReplaced(ctx, previous.Dir, previous.SetAside, previous.Revoked), ctx.Err()
 		})
 		if err != nil {
-			return fmt.Errorf("read the revocations and erasures in %s (--%s skips that): %w", former, noCarryOverFlag, err)
+			return fmt.Errorf("read the revocations and erasures in %s (--%s skips that): %w", previous.Dir, noCarryOverFlag, err)
 		}
 		b.warnings = amendment.Replaced.Doubts
 		amendment.Later = b.unpacked.Contents.Head.Later

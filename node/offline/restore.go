@@ -95,8 +95,7 @@ type Amended struct {
 // wouldn't. The erased contacts are then in no file of the directory. If there may be anything to do, it needs enough
 // memory for the whole state.
 func (u *Unpacked) Amend(ctx context.Context, amendment Amendment) (Amended, error) {
-	sequel := &amendment.Replaced.sequel
-	if amendment.Later.IsEmpty() && sequel.IsEmpty() && fsm.SkipsNumbersItself(u.Contents.Level) {
+	if amendment.Later.IsEmpty() && amendment.Replaced.isEmpty() && fsm.SkipsNumbersItself(u.Contents.Level) {
 		return Amended{}, nil
 	}
 
@@ -104,7 +103,7 @@ func (u *Unpacked) Amend(ctx context.Context, amendment Amendment) (Amended, err
 	if err != nil {
 		return Amended{}, err
 	}
-	carried := machine.Outstanding(amendment.Later.With(machine.Missed(sequel)))
+	carried := machine.Outstanding(amendment.Later.With(amendment.Replaced.missedBy(machine)))
 	applied, err := machine.Amend(carried, amendment.Seed)
 	if err != nil || machine.BackupID() == u.Contents.Head.ID {
 		return Amended{}, err

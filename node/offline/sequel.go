@@ -24,14 +24,31 @@ import (
 type Replaced struct {
 	Doubts []string // for the operator, if some revocations or erasures may be missing
 
-	sequel fsm.Sequel
+	sequel  fsm.Sequel
+	earlier []*fsm.Sequel // only those that are not empty
 }
 
-// ReadReplaced reads the revocations and erasures in dir, the data directory of a stopped node, and adds revoked.
-func ReadReplaced(ctx context.Context, dir string, revoked []cluster.Revocation) (replaced Replaced) {
+// ReadReplaced reads the revocations and erasures in dir, the data directory of a stopped node, and adds revoked. It also
+// reads the erasures in setAside, the directories that earlier restores have replaced.
+func ReadReplaced(ctx context.Context, dir string, setAside []string, revoked []cluster.Revocation) (replaced Replaced) {
 	replaced.sequel, replaced.Doubts = sequelIn(ctx, dir)
 	replaced.sequel.AddRevocations(revoked...)
+
+	for _, earlier := range setAside {
+		sequel, doubts := sequelIn(ctx, earlier)
+		replaced.Doubts = append(replaced.Doubts, doubts...)
+		if !sequel.IsEmpty() {
+			replaced.earlier = append(replaced.earlier, &sequel)
+		}
+	}
 	return replaced
+}
+
+func (r *Replaced) isEmpty() bool { return r.sequel.IsEmpty() && len(r.earlier) == 0 }
+
+// missedBy returns the revocations and erasures that r shows and machine lacks.
+func (r *Replaced) missedBy(machine *fsm.Machine) fsm.CarryOver {
+	return machine.Missed(&r.sequel).With(machine.MissedBefore(&r.sequel, r.earlier...))
 }
 
 // DescribeCarryOver returns a line about list that begins with label, or "" if list is empty.

@@ -12,9 +12,9 @@ import (
 	"dems/internal/stored/durable"
 )
 
-// MovedAside returns the names of the directories beside the data directory dir in which a restore or a join has kept
+// MovedAside returns the paths of the directories beside the data directory dir in which a restore or a join has kept
 // the server's previous data. Only root may open them, so it goes by their names.
-func MovedAside(dir string) (names []string) {
+func MovedAside(dir string) (paths []string) {
 	dir, _ = filepath.Abs(dir)
 	originals := []string{dir}
 	if target, err := filepath.EvalSymlinks(dir); err == nil {
@@ -31,12 +31,12 @@ func MovedAside(dir string) (names []string) {
 			suffix, isRelated := strings.CutPrefix(entry.Name(), filepath.Base(original))
 			isAside := strings.HasPrefix(suffix, ".before-") || strings.HasPrefix(suffix, ".restore-")
 			if isRelated && isAside && entry.IsDir() {
-				names = append(names, entry.Name())
+				paths = append(paths, filepath.Join(filepath.Dir(original), entry.Name()))
 			}
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	slices.Sort(paths)
+	return slices.Compact(paths)
 }
 
 // Displaced returns the names of the subdirectories of dir that were ReplacedFolder until rolled-back data needed that

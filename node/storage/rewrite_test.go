@@ -237,7 +237,8 @@ func TestMovedAside(t *testing.T) {
 		must(t, os.MkdirAll(filepath.Join(lib, name), 0o700))
 	}
 
-	want := []string{"data.before-2", "dems.before-1", "dems.restore-3"} // the fourth has the front end's keys
+	// The fourth has the front end's keys.
+	want := []string{lib + "/dems.before-1", lib + "/dems.restore-3", lib + "/dems/data.before-2"}
 	if got := MovedAside(filepath.Join(lib, "dems", "data")); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

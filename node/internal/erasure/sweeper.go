@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -250,7 +251,12 @@ func (s *Sweeper) findOldData(now time.Time) {
 // maxListed keeps the detail of a problem within safetext.MaxDetailBytes.
 const maxListed = 5
 
-func list(names []string) string {
+// list returns the last elements of paths.
+func list(paths []string) string {
+	var names []string
+	for _, path := range paths {
+		names = append(names, filepath.Base(path))
+	}
 	if len(names) > maxListed {
 		return strings.Join(names[:maxListed], ", ") + " and more"
 	}

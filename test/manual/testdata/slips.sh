@@ -73,6 +73,11 @@ echo >>$live/web.crt
 /etc/letsencrypt/renewal-hooks/deploy/dems
 cmp $live/web.crt "$(sed -n s/^DEMSD_TLS_CERT=//p /etc/dems/frontend.conf)"
 
+# The erasure also outlasts the restore of a backup that is older than the contact.
+demsd restore --in-place --from chosen.backup
+prints 'later erasures: 1' demsd restore --in-place --from contact.backup
+if grep -r 'Erica Erased' /var/lib/dems; then false; fi
+
 # A restore names the folders of two that were killed, before and after their exchange.
 mkdir /var/lib/dems.restore-1
 mv "$(ls -d /var/lib/dems.before-* | head -1)" /var/lib/dems.restore-2

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"dems/internal/feature"
@@ -130,15 +129,12 @@ func (h *Host) setKeysAside(c *config) error {
 	return nil
 }
 
+// lacksLog reports whether dir has no Raft log, so that no node has ever used it.
+func lacksLog(dir string) bool { return !exists(filepath.Join(dir, "raft.db")) }
+
 // describeLeftovers returns a sentence about each directory that an earlier restore or join has left beside dir.
 func describeLeftovers(dir string) (lines []string) {
-	entries, _ := os.ReadDir(filepath.Dir(dir)) // if this fails, the restore fails too, and reports it
-	for _, entry := range entries {
-		path := filepath.Join(filepath.Dir(dir), entry.Name())
-		if !strings.HasPrefix(path, dir+".restore-") && !strings.HasPrefix(path, dir+".before-") {
-			continue
-		}
-
+	for _, path := range storage.MovedAside(dir) {
 		log, err := os.Stat(filepath.Join(path, "raft.db"))
 		if err != nil {
 			lines = append(lines, path+" is left over from an interrupted restore. It contains no log, so no node "+
