@@ -39,7 +39,8 @@ backup. It prints the time of the last entry, because it cannot know whether lat
 If a file that it needs is missing or damaged, it stops and shows the --before flag that works. Only
 an incomplete last file is left out, with a warning. If the directories contain several histories,
 as they do after a restore, it takes the one that continues all others that have events, provided
-that they stopped before it began. Otherwise it lists them, and you choose one with --history.
+that they stopped before it began, or that their loss was accepted after a rollback. Otherwise it
+lists them, and you choose one with --history.
 
 The backup has the state of that moment unchanged. It also lists the later revocations and erasures,
 which demsd restore then applies. They come from the entries that are left out, from later backups,

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ type candidate struct {
 	isComplete      bool // nothing has kept the state from reaching the end of the history
 	events, tickets int
 	ancestry        []cluster.Digest // see fsm.Machine.Ancestry
+	lossAccepted    time.Time        // see cluster.Topology
 
 	ancestors []*candidate // see descendsFrom
 }
@@ -31,11 +33,21 @@ func (c *candidate) descendsFrom(other *candidate) bool { return slices.Contains
 
 // replaces reports whether c has taken over from other. A rehearsal hasn't, because the original kept running.
 func (c *candidate) replaces(other *candidate) bool {
+	if c.hasGivenUp(other) {
+		return true
+	}
+
 	// Two kinds of ancestor may have left no proof, but have no ticket that could be recovered either: one that was
 	// restored before its first sale, and one whose log was copied without any backup.
 	isRemnant := other.isComplete && other.tickets == 0 || len(other.history.Backups) == 0
 	mayBeRestored := c.hasState && !c.history.Has(1)
 	return (c.descendsFrom(other) || isRemnant && mayBeRestored) && !other.until.After(c.from)
+}
+
+// hasGivenUp reports whether other is a branch that a rollback has cut off, and whose loss an operator has accepted in c.
+func (c *candidate) hasGivenUp(other *candidate) bool {
+	isBranch := c.history.Cluster == other.history.Cluster
+	return isBranch && c.lossAccepted.After(other.lossAccepted) && !other.until.After(c.lossAccepted)
 }
 
 // follows reports whether the revocations and erasures of c were meant for the data of other. That is so for two
@@ -129,6 +141,9 @@ func (all candidates) describe(c *candidate) string {
 	if names := all.successors(c); names != "" {
 		text += "; continued by " + names
 	}
+	if slices.ContainsFunc(all, func(other *candidate) bool { return other.hasGivenUp(c) }) {
+		text += "; its loss was accepted"
+	}
 	return text
 }
 
@@ -159,7 +174,7 @@ func (a *archive) choose(ctx context.Context, histories []*timeline.History, pre
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	slices.SortStableFunc(all, func(a, b *candidate) int { return a.from.Compare(b.from) })
+	slices.SortStableFunc(all, func(a, b *candidate) int { return cmp.Or(a.from.Compare(b.from), a.until.Compare(b.until)) })
 
 	chosen := all.current()
 	if prefix != "" {
@@ -200,7 +215,8 @@ func (a *archive) checkChoice(before uint64) error {
 	if chosen == nil || len(a.history.Backups) == 0 {
 		return nil
 	}
-	if before <= a.history.Backups[0].ID.Index || !moment.IsZero() && moment.Before(chosen.from) {
+	isEarlier := !moment.IsZero() && (moment.Before(chosen.from) || moment.Before(chosen.lossAccepted))
+	if isEarlier || before <= a.history.Backups[0].ID.Index {
 		return a.chosenAmong.askForChoice("--before is earlier than the current history")
 	}
 	return nil
@@ -221,6 +237,7 @@ func (a *archive) summarize(ctx context.Context, h *timeline.History) *candidate
 		c.hasState = true
 		c.events, c.tickets = r.machine.Counts()
 		c.ancestry = r.machine.Ancestry()
+		c.lossAccepted = r.machine.Topology().LossAccepted
 	}
 	return c
 }

@@ -395,6 +395,37 @@ func TestArchiveOfARolledBackServer(t *testing.T) {
 	})
 }
 
+func TestRecoveryChoosesTheHistoryThatAcceptedTheLoss(t *testing.T) {
+	runWithNodes(t, 1, keepingTheLog, func(s *scenario) {
+		v := newVault(s)
+		v.saveBackup()
+		v.bookAndSaveLog()
+		disk := s.Copy("earlier")
+		for range 8 {
+			v.bookAndSaveLog()
+		}
+		time.Sleep(time.Second)
+		beforeRollback := time.Now()
+
+		s.StopCore("fe1")
+		s.StopNode("n1")
+		s.must(errors.Join(os.RemoveAll(s.Dir("n1")), os.Rename(disk.Dir("n1"), s.Dir("n1"))))
+		s.StartNode("n1")
+		s.core, s.booked, v.after = s.RestartCore("fe1"), 1, 0
+		s.awaitHealth()
+		v.bookAndSaveLog()
+		v.histories(2)
+
+		time.Sleep(time.Second)
+		s.change(cluster.Change{Kind: cluster.AcceptLoss})
+		v.bookAndSaveLog()
+		v.expectBookings(everything, 3)
+		if _, _, err := v.recoverBefore(cutAt(beforeRollback), io.Discard); err == nil {
+			t.Error("a moment at which the other history was selling was recovered without a choice")
+		}
+	})
+}
+
 func TestRecoverBeforeATime(t *testing.T) {
 	runWithNodes(t, 1, keepingTheLog, func(s *scenario) {
 		v := newVault(s)
