@@ -21,9 +21,12 @@ func clusterAcceptLossCommand(p *cli.Program) *cobra.Command {
 		Long: `Give up the changes that the cluster has lost because its disks were rolled back, and resume sales and
 email on every server. To get those changes back instead, follow docs/operating/rolled-back-server.md.
 
-The lost tickets stay invalid, and their seats go on sale again. The cluster skips their numbers, so
-that a refund for a lost ticket cannot cancel a new one. That needs feature level 11, so a cluster
-at a lower level is first upgraded, as by demsctl cluster upgrade.
+The lost tickets stay invalid, and their seats go on sale again. Lost refunds, revocations and
+erasures stay undone, so repeat them.
+
+The cluster skips the lost ticket numbers, so that a refund for a lost ticket cannot cancel one that
+is sold from now on. That needs feature level 11, so a cluster at a lower level is first upgraded, as
+by demsctl cluster upgrade.
 
 Without --yes, the command changes nothing, and exits with status 2.`,
 		Example: "  demsctl cluster accept-loss --yes",
@@ -41,6 +44,7 @@ Without --yes, the command changes nothing, and exits with status 2.`,
 		}
 		return cli.Show(p, accept, func(page io.Writer, _ *client.LossAccepted) {
 			fmt.Fprintln(page, "Accepted: sales and email continue without the lost changes")
+			fmt.Fprintln(page, "Next: repeat the sales, refunds, revocations and erasures that were lost")
 		})(command, nil)
 	}
 	return command

@@ -31,7 +31,7 @@ func (c *Checker) rollbackProblems() []cluster.Problem {
 			cluster.Problemf(cluster.RolledBack, "Its server's backups have changes up to %s that the cluster has lost. "+waysOn,
 				lost.At.UTC().Format(time.RFC3339)),
 			cluster.Problemf(cluster.SalesStopped, "It has stopped sales and email, so that no seat is sold twice. Reads and "+
-				"check-ins continue."),
+				"check-ins continue. If another front end doesn't report this, it is still selling, so stop it."),
 		}
 	case !lost.At.IsZero():
 		return []cluster.Problem{cluster.Problemf(cluster.RolledBack, "A backup job has reported lost changes, "+alarm)}

@@ -69,8 +69,9 @@ func Read(path string) Record {
 
 // Refusal wraps cause with advice for a node that has a record at path, but whose data directory dir is empty.
 func Refusal(cause error, path, dir string) error {
-	return fmt.Errorf("%w, according to %s: mount its disk or move %s back. If the data is lost, restore a backup "+
-		"with demsd restore. To start again without any data, delete that file", cause, path, dir)
+	return fmt.Errorf("%w, according to %s: mount its disk or move %s back. If the data is lost, get the latest "+
+		"sales from your backups and log archive with demsd recover, and then run demsd restore. "+
+		"To start again without any data, delete that file", cause, path, dir)
 }
 
 // Write stores the record at path, unless it is there already.
