@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -89,6 +90,10 @@ For rsync, that takes --fsync, and version 3.2.4 or later on both machines.`,
 			fmt.Fprintf(p.Stderr, "demsctl: warning: %s\n", r.Shortage)
 		}
 		err = errors.Join(err, reportRollback(command.Context(), p, api, r, *stamp))
+		saved := backupjob.Saved{Cluster: r.Cluster(), Index: r.View.ID.Index, At: time.Now()}
+		if failure := logarchive.WitnessBackup(command.Context(), api, *stamp, saved); failure != nil {
+			fmt.Fprintf(p.Stderr, "demsctl: warning: a rollback that loses this backup's changes may not stop sales: %v\n", failure)
+		}
 		return errors.Join(err, emitBackup(p, r.Path, r.View, ""), copyBackup(command.Context(), p, *script, r.Path),
 			reportDoubt(p, r))
 	}

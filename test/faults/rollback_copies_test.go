@@ -154,7 +154,7 @@ func TestCopiesProveRollbackOfTheOnlyServer(t *testing.T) {
 
 	harness.MustSucceed(t, os.Rename(s.vault+".unreachable", s.vault))
 	s.expectProof(true)
-	s.awaitProblem("rolled_back")
+	s.awaitProblem("sales_stopped")
 }
 
 func TestCopiesProveNothingIfOneServerOfThreeIsRolledBack(t *testing.T) {

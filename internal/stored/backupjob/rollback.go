@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// savedSuffix names the file that identifies the newest entry in the log archive.
+	// savedSuffix names the file that identifies the newest saved entry.
 	savedSuffix = ".saved"
 	// rollbackSuffix names the file that identifies saved data which the cluster has lost.
 	rollbackSuffix = ".rolled-back"
@@ -20,7 +20,7 @@ const (
 type Saved struct {
 	Cluster cluster.ID     `json:"cluster"`
 	Index   uint64         `json:"index"`
-	Hash    cluster.Digest `json:"hash,omitzero"` // of the entry; zero for a backup
+	Hash    cluster.Digest `json:"hash,omitzero"` // of the entry; may be zero for a backup
 	// At is when the data was written or saved, and never when its loss was noticed. An operator accepts the loss of
 	// everything up to some time, and that loss must not stop sales if it is noticed again.
 	At time.Time `json:"at"`
@@ -48,8 +48,8 @@ func (s Saved) Contradicts(hash cluster.Digest) bool {
 	return s.Hash != unknown && hash != unknown && hash != s.Hash
 }
 
-// SetSaved records the newest entry in the log archive. Nodes and front ends cannot read the archive, and compare the
-// cluster with this record before they start to work.
+// SetSaved records the newest entry in the log archive, or in the backups if there is no archive. Nodes and front ends
+// can read neither, and compare the cluster with this record before they start to work.
 func SetSaved(stamp string, newest Saved) error {
 	if stamp == "" {
 		return nil

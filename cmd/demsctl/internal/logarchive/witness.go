@@ -103,3 +103,31 @@ func (w *witness) publish() error {
 	}
 	return err
 }
+
+// WitnessBackup makes a new backup the newest saved data in the records beside stamp, unless a continuous backup keeps
+// those. Otherwise a server with only hourly backups would sell after a rollback, at least until its next backup.
+func WitnessBackup(ctx context.Context, source Source, stamp string, backup backupjob.Saved) error {
+	if _, isFollowed := backupjob.Progress(stamp); isFollowed || stamp == "" || backup.Cluster.IsZero() {
+		return nil
+	}
+
+	if previous := backupjob.LastSaved(stamp); previous.Index != 0 {
+		isLost, err := IsLost(ctx, source, previous)
+		if isLost {
+			err = RecordLoss(stamp, previous)
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	// The hash of the backup's last entry shows a rollback even after the log has grown past that index again.
+	next, err := readAfter(ctx, source, backup.Index)
+	if err != nil {
+		return err
+	}
+	if next.Cluster == backup.Cluster && next.After == backup.Index {
+		backup.Hash = next.Previous
+	}
+	return backupjob.SetSaved(stamp, backup)
+}
