@@ -57,20 +57,18 @@ func (p *Proof) Run(ctx context.Context) {
 	}
 }
 
-// update reads the files. A proof outlasts a file that is deleted or damaged, as it does in a front end.
 func (p *Proof) update() {
 	// A job records a loss before it saves a later entry, so this order cannot miss both.
 	newest := backupjob.LastSaved(p.Stamp)
 	if lost, _ := backupjob.Rollback(p.Stamp); lost.Index != 0 {
 		p.recorded.Store(&lost)
+	} else {
+		p.recorded.Store(nil)
 	}
 
 	// A node that was only behind the others catches up, and then has the entry, or a snapshot that includes it.
-	if missing := p.missing.Load(); missing != nil {
-		isSuperseded := newest.Index != 0 && !missing.Equal(newest)
-		if isSuperseded || !p.lacks(*missing) {
-			p.missing.Store(nil)
-		}
+	if missing := p.missing.Load(); missing != nil && !(missing.Equal(newest) && p.lacks(newest)) {
+		p.missing.Store(nil)
 	}
 }
 
