@@ -40,6 +40,19 @@ func TestEveryCopyCommandFlushes(t *testing.T) {
 	}
 }
 
+// A backup has the guests' contacts, and the keys of their tickets.
+func TestNoRecipeMakesABackupPublic(t *testing.T) {
+	public := regexp.MustCompile(`chmod +(-R +)?([ugo]*[ao][ugo]*\+\w*r|\+r|[0-7]{2,3}[4-7]) [^\n]*backup`)
+	for _, name := range sourceFiles(t) {
+		if path.Ext(name) != ".md" {
+			continue
+		}
+		if recipe := public.FindString(read(t, name)); recipe != "" {
+			t.Errorf("%s: %q lets every user read a backup", name, recipe)
+		}
+	}
+}
+
 func TestExampleInBackupConfIsTheRecipe(t *testing.T) {
 	commands := regexp.MustCompile(`DEMSCTL_COPY\w*='rsync.*`)
 	example := commands.FindAllString(read(t, "packaging/backup.conf"), -1)

@@ -97,3 +97,19 @@ func TestStop(t *testing.T) {
 		}
 	}
 }
+
+// A node of a real cluster would refuse to start, because it has lost its data.
+func TestDevStartsAfreshWithoutItsNodeData(t *testing.T) {
+	t.Parallel()
+	dataDir := t.TempDir()
+	c := harness.StartDev(t, dataDir)
+	first := c.WaitEqual(harness.ReadyDeadline).ID
+	harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
+	for _, name := range []string{"n1", "n2", "n3"} {
+		harness.MustSucceed(t, os.RemoveAll(filepath.Join(dataDir, name)))
+	}
+
+	if second := harness.StartDev(t, dataDir).WaitEqual(harness.ReadyDeadline).ID; second == first {
+		t.Errorf("the cluster still has the ID %s, want a new one", first)
+	}
+}
