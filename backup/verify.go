@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"dems"
 	"dems/cluster"
@@ -24,7 +25,8 @@ type Contents struct {
 	// Coverage are zero then. If the format is newer, Level is zero too, and Head has at most the ID and the cities.
 	Newer bool
 
-	Events, Bookings int // in the state; zero if it is newer
+	Events, Bookings int       // in the state; zero if it is newer
+	Clock            time.Time // of the latest operation in the state; zero if it is newer
 }
 
 // Verify checks all of a backup, and that a cluster can be restored from it. It returns the header
@@ -43,6 +45,7 @@ type checkedState interface {
 	BackupID() cluster.BackupID
 	Cities() dems.Cities
 	Counts() (events, bookings int)
+	Clock() uint64
 }
 
 // stateCheck reads and checks a snapshot. buildState also checks the invariants, and outlineState needs less memory.
@@ -67,6 +70,7 @@ func (r *Reader) inspect(check stateCheck) (Contents, error) {
 
 	contents := Contents{Head: r.head, Level: machine.Level(), History: HistoryOf(machine)}
 	contents.Events, contents.Bookings = machine.Counts()
+	contents.Clock = time.UnixMilli(int64(machine.Clock())).UTC()
 	contents.Coverage, err = r.History(&contents.History, func(*Part) error { return nil })
 	if err != nil {
 		return Contents{}, err

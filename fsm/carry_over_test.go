@@ -135,6 +135,15 @@ func TestMissedBeforeAnEarlierRestore(t *testing.T) {
 	if !slices.Equal(s.erasedBy(got), []string{"bob"}) || len(got.Revocations) != 0 {
 		t.Errorf("got the erasures %v and the revocations %v, want only Bob's erasure", s.erasedBy(got), got.Revocations)
 	}
+
+	var unreadable, undone Sequel
+	undone.SetState(s.machine)
+	if got := s.machine.MissedBefore(&unreadable, &earlier); !got.IsEmpty() {
+		t.Errorf("with unreadable current data: got %+v, want nothing", got)
+	}
+	if got := s.machine.MissedBefore(&current, &undone, &earlier); !got.IsEmpty() {
+		t.Errorf("after the erasures were undone in between: got %+v, want nothing", got)
+	}
 }
 
 // A new server has the same customer IDs for other people. Its revocations count, because they concern its own keys.

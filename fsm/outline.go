@@ -56,6 +56,9 @@ func (o *Outline) Logs() []CityLog { return o.rest.Logs() }
 // History returns the history of the state.
 func (o *Outline) History() cluster.History { return o.rest.History() }
 
+// Clock returns the time of the latest operation in the state, in Unix milliseconds.
+func (o *Outline) Clock() uint64 { return o.rest.Clock() }
+
 // Counts returns the numbers of events and of bookings in all cities.
 func (o *Outline) Counts() (events, bookings int) { return o.events, o.bookings }
 

@@ -178,14 +178,24 @@ func (m *Machine) Missed(sequels ...*Sequel) (missed CarryOver) {
 	return m.Outstanding(missed)
 }
 
-// MissedBefore is like Missed, for the sequels of data that earlier restores have set aside. current is that of the data
-// which has replaced it. It has the last word, because an operator may have undone a revocation or an erasure on purpose.
-// So the result has only contacts that current lacks, as it does after the restore of a backup that was too old.
+// MissedBefore returns the erasures that m lacks, and that only earlier show. Those are the sequels of data that restores
+// have set aside, newest first, and current is that of the data which has replaced them.
+//
+// Newer data has the last word, because an operator may have undone a revocation or an erasure on purpose. So an erasure
+// counts only if all newer states are known, and lack the contact, as after the restore of a backup that was too old.
 func (m *Machine) MissedBefore(current *Sequel, earlier ...*Sequel) (missed CarryOver) {
-	for _, c := range m.contactsAt(m.Missed(earlier...).Contacts) {
-		if _, isKept := current.markOf(c); !isKept {
-			missed.Contacts = append(missed.Contacts, c.revision)
+	newer := []*Sequel{current}
+	for _, s := range earlier {
+		for _, c := range m.contactsAt(m.erasedIn(s)) {
+			mayKeep := func(later *Sequel) bool {
+				_, found := later.markOf(c)
+				return found || later.index == 0
+			}
+			if !slices.ContainsFunc(newer, mayKeep) {
+				missed.Contacts = append(missed.Contacts, c.revision)
+			}
 		}
+		newer = append(newer, s)
 	}
 	return missed
 }

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"dems/backup"
+	"dems/cluster"
 	"dems/cmd/demsd/internal/host"
 	"dems/internal/program/commandline"
 	"dems/internal/program/memory"
@@ -100,17 +102,18 @@ func (b *backupFiller) Fill(dir string) error {
 }
 
 // Finish implements host.Filler.
-func (b *backupFiller) Finish(previous host.Previous) (err error) {
+func (b *backupFiller) Finish(former string, revoked []cluster.Revocation) (err error) {
 	var amendment offline.Amendment
 	_, _ = rand.Read(amendment.Seed[:]) // never fails; this node is the only initial one
 
 	if !b.flags.noCarryOver {
 		amendment.Replaced, err = memory.Guard(b.ctx, func(ctx context.Context) (offline.Replaced, error) {
-			return offline.ReadReplaced(ctx, previous.Dir, previous.SetAside, previous.Revoked), ctx.Err()
+			return offline.ReadReplaced(ctx, former, revoked), ctx.Err()
 		})
 		if err != nil {
-			return fmt.Errorf("read the revocations and erasures in %s (--%s skips that): %w", previous.Dir, noCarryOverFlag, err)
+			return fmt.Errorf("read the revocations and erasures in %s (--%s skips that): %w", former, noCarryOverFlag, err)
 		}
+		amendment.Replaced = b.addSetAside(amendment.Replaced, former)
 		b.warnings = amendment.Replaced.Doubts
 		amendment.Later = b.unpacked.Contents.Head.Later
 	}
@@ -119,6 +122,20 @@ func (b *backupFiller) Finish(previous host.Previous) (err error) {
 		return fmt.Errorf("restore %s: %w", b.flags.from, err)
 	}
 	return nil
+}
+
+// addSetAside adds the erasures from before earlier restores to replaced. Their data may be far larger than the backup,
+// which must be restored even so.
+func (b *backupFiller) addSetAside(replaced offline.Replaced, dir string) offline.Replaced {
+	whole, err := memory.Guard(b.ctx, func(ctx context.Context) (offline.Replaced, error) {
+		return replaced.ReadSetAside(ctx, dir, b.unpacked.Contents.Clock), ctx.Err()
+	})
+	if err != nil {
+		doubt := fmt.Sprintf("the erasures in %s.before-* cannot be read, so repeat any that are missing: %v", dir, err)
+		whole = replaced
+		whole.Doubts = slices.Concat(replaced.Doubts, []string{doubt})
+	}
+	return whole
 }
 
 func (b *backupFiller) close() {

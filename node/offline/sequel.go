@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"math"
 	"runtime/debug"
+	"slices"
+	"time"
 
 	"dems/cluster"
 	"dems/fsm"
@@ -25,26 +27,33 @@ type Replaced struct {
 	Doubts []string // for the operator, if some revocations or erasures may be missing
 
 	sequel  fsm.Sequel
-	earlier []*fsm.Sequel // only those that are not empty
+	earlier []*fsm.Sequel // see ReadSetAside
 }
 
-// ReadReplaced reads the revocations and erasures in dir, the data directory of a stopped node, and adds revoked. It also
-// reads the erasures in setAside, the directories that earlier restores have replaced.
-func ReadReplaced(ctx context.Context, dir string, setAside []string, revoked []cluster.Revocation) (replaced Replaced) {
+// ReadReplaced reads the revocations and erasures in dir, the data directory of a stopped node, and adds revoked.
+func ReadReplaced(ctx context.Context, dir string, revoked []cluster.Revocation) (replaced Replaced) {
 	replaced.sequel, replaced.Doubts = sequelIn(ctx, dir)
 	replaced.sequel.AddRevocations(revoked...)
-
-	for _, earlier := range setAside {
-		sequel, doubts := sequelIn(ctx, earlier)
-		replaced.Doubts = append(replaced.Doubts, doubts...)
-		if !sequel.IsEmpty() {
-			replaced.earlier = append(replaced.earlier, &sequel)
-		}
-	}
 	return replaced
 }
 
-func (r *Replaced) isEmpty() bool { return r.sequel.IsEmpty() && len(r.earlier) == 0 }
+// ReadSetAside returns r with the erasures in the data that earlier restores have moved aside from dir. Sales are stopped
+// meanwhile, so it skips the data that a node last used before since, the time of the state that is being restored.
+func (r Replaced) ReadSetAside(ctx context.Context, dir string, since time.Time) Replaced {
+	later := slices.DeleteFunc(storage.MovedAside(dir), func(aside string) bool { return storage.LastUsed(aside).Before(since) })
+	slices.SortFunc(later, func(a, b string) int { return storage.LastUsed(b).Compare(storage.LastUsed(a)) })
+
+	for _, aside := range later {
+		sequel, doubts := sequelIn(ctx, aside)
+		r.earlier = append(r.earlier, &sequel)
+		r.Doubts = slices.Concat(r.Doubts, doubts)
+	}
+	return r
+}
+
+func (r *Replaced) isEmpty() bool {
+	return r.sequel.IsEmpty() && !slices.ContainsFunc(r.earlier, func(s *fsm.Sequel) bool { return !s.IsEmpty() })
+}
 
 // missedBy returns the revocations and erasures that r shows and machine lacks.
 func (r *Replaced) missedBy(machine *fsm.Machine) fsm.CarryOver {

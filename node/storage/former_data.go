@@ -39,6 +39,15 @@ func MovedAside(dir string) (paths []string) {
 	return slices.Compact(paths)
 }
 
+// LastUsed returns when a node last wrote to the log in the data directory dir. It is zero if there is no log.
+func LastUsed(dir string) time.Time {
+	log, err := os.Stat(filepath.Join(dir, logFile))
+	if err != nil {
+		return time.Time{}
+	}
+	return log.ModTime()
+}
+
 // Displaced returns the names of the subdirectories of dir that were ReplacedFolder until rolled-back data needed that
 // name, and that RolledBack doesn't list. Only an operator deletes them.
 func Displaced(dir string) (names []string) {

@@ -129,21 +129,18 @@ func (h *Host) setKeysAside(c *config) error {
 	return nil
 }
 
-// lacksLog reports whether dir has no Raft log, so that no node has ever used it.
-func lacksLog(dir string) bool { return !exists(filepath.Join(dir, "raft.db")) }
-
 // describeLeftovers returns a sentence about each directory that an earlier restore or join has left beside dir.
 func describeLeftovers(dir string) (lines []string) {
 	for _, path := range storage.MovedAside(dir) {
-		log, err := os.Stat(filepath.Join(path, "raft.db"))
-		if err != nil {
+		lastUsed := storage.LastUsed(path)
+		if lastUsed.IsZero() {
 			lines = append(lines, path+" is left over from an interrupted restore. It contains no log, so no node "+
 				"has ever used it.")
 			continue
 		}
 		lines = append(lines, fmt.Sprintf("%s contains the data that this server had until %s. It may include "+
 			"sales that are not in any backup.",
-			path, log.ModTime().UTC().Format(time.RFC3339)))
+			path, lastUsed.UTC().Format(time.RFC3339)))
 	}
 	return lines
 }

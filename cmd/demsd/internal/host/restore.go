@@ -30,15 +30,9 @@ type Restored struct {
 type Filler interface {
 	// Fill does most of the work in the empty directory dir, while the services may still be running.
 	Fill(dir string) error
-	// Finish completes that directory once the services have stopped, and previous can't change any more.
-	Finish(previous Previous) error
-}
-
-// Previous is the data that a server has before a restore.
-type Previous struct {
-	Dir      string               // the data directory
-	SetAside []string             // the data directories that earlier restores have replaced
-	Revoked  []cluster.Revocation // as the cluster last reported them, in case Dir is lost or damaged
+	// Finish completes that directory once the services have stopped, and the previous data in former can't change any
+	// more. revoked has the revocations that the previous cluster last reported, in case former is lost or damaged.
+	Finish(former string, revoked []cluster.Revocation) error
 }
 
 // FillFunc is a Filler that needs no second step.
@@ -48,7 +42,7 @@ type FillFunc func(dir string) error
 func (f FillFunc) Fill(dir string) error { return f(dir) }
 
 // Finish implements Filler.
-func (FillFunc) Finish(Previous) error { return nil }
+func (FillFunc) Finish(string, []cluster.Revocation) error { return nil }
 
 // Restore replaces the node's data directory with a new one, into which filler restores a backup.
 //
@@ -90,11 +84,11 @@ func (h *Host) replaceFolder(ctx context.Context, c *config, filler Filler) (*Re
 		return nil, unchanged(errors.Join(err, os.RemoveAll(spare)))
 	}
 
-	previous := Previous{Dir: dir, SetAside: slices.DeleteFunc(storage.MovedAside(dir), lacksLog)}
+	var revoked []cluster.Revocation
 	if len(restored.Others) == 0 { // with the other servers stopped, no majority could respond
-		previous.Revoked = h.formerRevocations(ctx, c)
+		revoked = h.formerRevocations(ctx, c)
 	}
-	if err := h.switchFolder(ctx, c, dir, spare, func() error { return filler.Finish(previous) }); err != nil {
+	if err := h.switchFolder(ctx, c, dir, spare, func() error { return filler.Finish(dir, revoked) }); err != nil {
 		return nil, err
 	}
 
