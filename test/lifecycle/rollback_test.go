@@ -259,23 +259,29 @@ func TestRollbackIsReportedBeforeAnybodyWrites(t *testing.T) {
 }
 
 // Sales would otherwise resume with the numbers of the lost tickets.
-func TestDeletingTheProofResumesNothing(t *testing.T) {
-	for suffix, save := range map[string]func(string, backupjob.Saved) error{
-		".saved": backupjob.SetSaved, ".rolled-back": backupjob.NoteRollback,
+func TestProofOutlastsItsFile(t *testing.T) {
+	deleting := func(suffix string) func(*scenario) {
+		return func(s *scenario) { s.check(os.Remove(s.BackupStamp("n1") + suffix)) }
+	}
+	for name, test := range map[string]struct {
+		save    func(stamp string, newest backupjob.Saved) error
+		destroy func(*scenario)
+	}{
+		"the loss is deleted":          {backupjob.NoteRollback, deleting(".rolled-back")},
+		"the newest entry is deleted":  {backupjob.SetSaved, deleting(".saved")},
+		"the newest entry is replaced": {backupjob.SetSaved, func(s *scenario) { s.saveOn("n1") }},
 	} {
-		t.Run(suffix, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			runOnServers(t, 1, nil, func(s *scenario) {
-				stamp := s.BackupStamp("n1")
-				s.loseSales(func() { s.check(save(stamp, s.newestEntry())) }, "n1")
+				s.loseSales(func() { s.check(test.save(s.BackupStamp("n1"), s.newestEntry())) }, "n1")
 				s.expectStopped(s.core)
 
-				s.check(os.Remove(stamp + suffix))
-				s.expectWaiting(1)
+				test.destroy(s)
+				time.Sleep(time.Second)
 				s.expectStopped(s.core)
 
 				s.change(cluster.Change{Kind: cluster.AcceptLoss})
 				s.sellSeat("next")
-				s.expectWaiting(0)
 			})
 		})
 	}

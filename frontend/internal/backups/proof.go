@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems/cluster"
@@ -28,10 +29,10 @@ type Proof struct {
 	Logger *slog.Logger
 
 	stopped condition.Condition
-	// reading keeps the results of readFiles in order. It is not mu, which every sale needs, because the disk may be slow.
-	reading sync.Mutex
+	reads   atomic.Uint64 // counts the calls of readFiles
 
 	mu         sync.Mutex
+	lastRead   uint64          // the number of the call of readFiles that has last updated these fields
 	record     backupjob.Saved // the loss that a job has found
 	hasRecord  bool
 	newest     backupjob.Saved // the entry that finding is about
@@ -109,8 +110,8 @@ func (p *Proof) Run(ctx context.Context) {
 // readFiles updates the record, and returns the newest saved entry. A proof outlasts its file, because sales must not
 // resume before the lost ticket numbers have been skipped.
 func (p *Proof) readFiles() (newest backupjob.Saved) {
-	p.reading.Lock()
-	defer p.reading.Unlock()
+	// Every sale needs p.mu, so it is not held while the disk is read.
+	number := p.reads.Add(1)
 
 	// A job records a loss before it saves a later entry, so this order cannot miss both.
 	newest = backupjob.LastSaved(p.Stamp)
@@ -120,12 +121,18 @@ func (p *Proof) readFiles() (newest backupjob.Saved) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	// A job replaces the entry without recording its loss if the nodes have compacted that index by then.
+	if isProof := p.finding == writes.LossProven && p.newest.Concerns(topology); isProof || newest.Index == 0 {
+		newest = p.newest
+	}
+	if number < p.lastRead { // a later call has overtaken this one
+		return newest
+	}
+
+	p.lastRead = number
 	if isProof := p.record.Index != 0 && p.record.Concerns(topology); !isProof || record.Index != 0 {
 		p.record = record
 		p.hasRecord = hasRecord
-	}
-	if newest.Index == 0 {
-		newest = p.newest
 	}
 	if !newest.Equal(p.newest) && p.finding != writes.Unverified {
 		p.finding = writes.NothingLost
