@@ -26,7 +26,7 @@ type witness struct {
 
 func newWitness(config Config, newest backupjob.Saved) *witness {
 	w := &witness{config: config, newest: newest}
-	if recorded := backupjob.LastSaved(config.Stamp); recorded.Hash != newest.Hash {
+	if recorded := backupjob.LastSaved(config.Stamp); !recorded.Equal(newest) {
 		w.inherited = recorded
 	}
 	return w
@@ -107,7 +107,8 @@ func (w *witness) publish() error {
 // WitnessBackup makes a new backup the newest saved data in the records beside stamp, unless a continuous backup keeps
 // those. Otherwise a server with only hourly backups would sell after a rollback, at least until its next backup.
 func WitnessBackup(ctx context.Context, source Source, stamp string, backup backupjob.Saved) error {
-	if _, isFollowed := backupjob.Progress(stamp); isFollowed || stamp == "" || backup.Cluster.IsZero() {
+	isIdentified := backup.Index != 0 // not so if its format is newer
+	if _, isFollowed := backupjob.Progress(stamp); isFollowed || stamp == "" || !isIdentified {
 		return nil
 	}
 
@@ -123,10 +124,10 @@ func WitnessBackup(ctx context.Context, source Source, stamp string, backup back
 
 	// The hash of the backup's last entry shows a rollback even after the log has grown past that index again.
 	next, err := readAfter(ctx, source, backup.Index)
-	if err != nil {
+	if err != nil || next.Cluster != backup.Cluster { // a restore has come between
 		return err
 	}
-	if next.Cluster == backup.Cluster && next.After == backup.Index {
+	if next.After == backup.Index {
 		backup.Hash = next.Previous
 	}
 	return backupjob.SetSaved(stamp, backup)
