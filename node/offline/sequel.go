@@ -40,6 +40,9 @@ func ReadReplaced(ctx context.Context, dir string, revoked []cluster.Revocation)
 // ReadSetAside returns r with the erasures in the data that earlier restores have moved aside from dir. Sales are stopped
 // meanwhile, so it skips the data that a node last used before since, the time of the state that is being restored.
 func (r Replaced) ReadSetAside(ctx context.Context, dir string, since time.Time) Replaced {
+	if since.After(time.Now()) { // a wrong clock has dated the state, which may be of any age
+		since = time.Unix(0, 0)
+	}
 	later := slices.DeleteFunc(storage.MovedAside(dir), func(aside string) bool { return storage.LastUsed(aside).Before(since) })
 	slices.SortFunc(later, func(a, b string) int { return storage.LastUsed(b).Compare(storage.LastUsed(a)) })
 
