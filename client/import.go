@@ -30,6 +30,7 @@ type Spreadsheet struct {
 	AddTypes    bool     // adds any event types that the cluster doesn't have yet
 	Shorten     bool     // truncates texts that are too long
 	OwnIDs      bool     // assigns a custom ID to every new event
+	AutoIDs     bool     // assigns a short ID if one is available, even to an event with a title; OwnIDs takes precedence
 	SkipInvalid bool     // skips rows that have problems
 	OverLimit   bool     // exempts orders from seatsPerCustomer
 
@@ -66,6 +67,7 @@ func (s *Spreadsheet) query() url.Values {
 	set("similar", s.Similar, s.Similar != "")
 	set("add-types", "true", s.AddTypes)
 	set("shorten", "true", s.Shorten)
+	set("ids", "auto", s.AutoIDs)
 	set("ids", "own", s.OwnIDs)
 	set("skip-invalid", "true", s.SkipInvalid)
 	set("over-limit", "true", s.OverLimit)

@@ -70,13 +70,13 @@ func TestImportComparesWithThePresentState(t *testing.T) {
 	const first = "date,time,seats,title,room,price\n2031-03-04,7:00 PM,30,Jazz,Hall,5\n2031-03-05,9:00,,Yoga,,\n"
 	const second = "event,seats,title,room\nTORE040331,40,,Cellar\nTORM050331,,Yoga,\n"
 
-	b.expect(cli.ExitDone, "import - --type seminar --capacity 8 --dry-run", first,
+	b.expect(cli.ExitDone, "import - --type seminar --capacity 8 --ids auto --dry-run", first,
 		`row 2: would create seminar/TORE040331 (Tuesday, 4 March 2031, evening): `+
 			`capacity 30, title "Jazz", venue "Hall", startTime 19:00
 row 3: would create seminar/TORM050331 (Wednesday, 5 March 2031, morning): capacity 8, title "Yoga", startTime 09:00
 Dry run, nothing was sent. It would be: 2 created.
 `)
-	stdout, stderr := b.run(cli.ExitDone, "import - --type seminar --capacity 8", first)
+	stdout, stderr := b.run(cli.ExitDone, "import - --type seminar --capacity 8 --ids auto", first)
 	if stdout != "Imported: 2 created.\n" || !strings.HasPrefix(stderr, "demsctl: ignoring columns: \"price\"\n") {
 		t.Errorf("got %q and %q", stdout, stderr)
 	}

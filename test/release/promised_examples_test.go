@@ -23,6 +23,8 @@ var upgradeSteps = map[string]*strings.Replacer{
 	// demsd dev requires tokens for restored data.
 	"docs/operating/disaster-recovery.md": strings.NewReplacer(
 		"demsctl --endpoint 127.0.0.1:8081", "DEMS_KEY=before/pki/tokens.key demsctl --endpoint 127.0.0.1:8081"),
+	// New events with titles get custom IDs by default.
+	"docs/coding/spreadsheets.md": strings.NewReplacer("import spring.csv", "import spring.csv --ids auto"),
 }
 
 // TestPromisedExamples runs the examples of the last release's pages with the binaries and the Go module of this version,
@@ -109,7 +111,7 @@ func expectShopSells(t *testing.T, source string) {
 	shop := filepath.Join(t.TempDir(), "checkout")
 	harness.BuildCached(t, source, shop, "./examples/checkout")
 	c := harness.StartDevOf(t, 1, t.TempDir())
-	c.Demsctl("--user", "TORM0001", "import", filepath.Join(source, "examples/programme.csv"))
+	c.Demsctl("--user", "TORM0001", "import", filepath.Join(source, "examples/programme.csv"), "--ids", "auto") // the upgrade step
 
 	for _, sale := range []struct {
 		arguments string

@@ -26,6 +26,10 @@ func TestPromisedRoutes(t *testing.T) {
 	for _, route := range []string{"delete /v1/events/{eventType}/{eventID}", "get /v1/events/{eventType}/{eventID}/removal"} {
 		delete(promised, route+" parameters bookings schema default rebook")
 	}
+	// So is this one: without ids, new events with titles get custom IDs.
+	for _, route := range []string{"post /v1/import", "post /v1/import/preview"} {
+		delete(promised, route+" parameters ids schema default auto")
+	}
 	expectKept(t, promised, offered, "error 409 content application/problem+json schema properties code enum event_full")
 }
 

@@ -41,7 +41,7 @@ func TestCheckoutExample(t *testing.T) {
 		status  int
 		output  string // a regular expression
 	}{
-		{manager("import", "../../examples/programme.csv"), exitOK, `^Imported: 6 created\.\n$`},
+		{manager("import", "../../examples/programme.csv", "--ids", "auto"), exitOK, `^Imported: 6 created\.\n$`},
 		{buy("1", "TORC0001"), exitOK, sold},
 		{buy("1", "TORC0001"), exitOK, sold}, // running it again, as after a crash, takes no second seat
 		{buy("2", "TORC0002", "-decline"), exitFailed, `^held until \S+\nthe card was declined\n$`},

@@ -120,9 +120,9 @@ func (m *model) plan(table string, flags ...string) *Plan {
 	return plan
 }
 
-// run imports a table of seminars with 9 seats, and returns a line for each step, or the problems.
+// run imports a table of seminars with 9 seats and short IDs, and returns a line for each step, or the problems.
 func (m *model) run(table string, flags ...string) string {
-	return m.do(m.plan(table, append([]string{"type=seminar", "capacity=9"}, flags...)...))
+	return m.do(m.plan(table, append([]string{"type=seminar", "capacity=9", "ids=auto"}, flags...)...))
 }
 
 func (m *model) do(plan *Plan) string {

@@ -257,12 +257,12 @@ func (p *Plan) askForID(w *wish, verb string, events []*event) {
 
 // matchSimilar decides about the rows that are similar to unclaimed events.
 func (m *dayMatcher) matchSimilar() {
-	// A row updates a similar event without --similar if that event has the short ID of the row's slot, and nobody has
-	// a seat in it.
+	// A row updates a similar event without --similar if that event has the short ID that the row would get, and nobody
+	// has a seat in it. A row that would get a custom ID may just as well be a second show.
 	unasked := func(w *wish) []*event {
 		return m.filter(m.events, func(e *event) bool {
 			_, sure := w.resembles(e)
-			return sure && e.Key == w.shortKey() && !e.hasSeatsTaken()
+			return sure && e.Key == w.shortKey() && m.prefersShortID(w) && !e.hasSeatsTaken()
 		})
 	}
 	for e, rivals := range m.soleChoices(unasked) {
@@ -343,7 +343,7 @@ func (m *dayMatcher) nameNew() {
 	for _, w := range m.rows {
 		short := w.shortKey()
 		first, present := m.claims.get(short), m.Plan.events.get(short)
-		mayBeShort := short.Valid() && short.IsShort() && !m.options.OwnIDs
+		mayBeShort := short.Valid() && short.IsShort() && m.prefersShortID(w)
 		if mayBeShort && first == nil && present == nil && wanted[w.slot] == 1 {
 			m.claim(w, short)
 		} else {
@@ -352,8 +352,20 @@ func (m *dayMatcher) nameNew() {
 	}
 }
 
+// prefersShortID reports whether a new event for w gets the short ID of its slot, if that is free. An event with a short
+// ID cannot be postponed, so by default a row with a title gets a custom ID, unless it would lose its slot.
+func (p *Plan) prefersShortID(w *wish) bool {
+	if p.options.IDs != "" {
+		return p.options.IDs == AutoIDs
+	}
+	return w.title == "" || w.needsSlot()
+}
+
+// needsSlot reports whether only a short ID can say at which time of day the event of w is.
+func (w *wish) needsSlot() bool { return w.start == 0 && w.slot > dems.Morning }
+
 func (m *dayMatcher) freeOwnKey(w *wish) dems.EventKey {
-	if w.start == 0 && w.slot > dems.Morning {
+	if w.needsSlot() {
 		m.note("an event with a custom ID and no start time is listed in the morning, regardless of its row")
 	}
 

@@ -13,10 +13,10 @@ type Options struct {
 	sheet.Options
 
 	Similar        Similar
+	IDs            IDChoice
 	ContactChanges ContactChoice
 	Accounts       AccountChoice
 	SendsMail      bool // the cluster emails its guests; see Plan.Audience and checkRecipients
-	OwnIDs         bool // new events get custom IDs even where a short one is free
 	SkipInvalid    bool // rows with problems are left out, and the rest is imported
 	OverLimit      bool // orders are exempt from seatsPerCustomer
 	DryRun         bool // the steps will only be shown, so the plan predicts what the cluster would reject
@@ -35,7 +35,7 @@ type Options struct {
 func (o *Options) CheckFormat(format sheet.Format) error {
 	forCells := o.Type != "" || o.Capacity != 0 || o.DateOrder != "" || o.Year != 0 || o.Columns != nil || o.Shorten ||
 		o.Values != sheet.Values{} || o.Choices != nil || o.Earliest != nil || o.Zones != "" || o.TwoYears
-	if format == sheet.NDJSON && (forCells || o.Similar != "" || o.OwnIDs) {
+	if format == sheet.NDJSON && (forCells || o.Similar != "" || o.IDs == OwnIDs) {
 		return errors.New("--type, --capacity and --date-order are for tables, as are --year, --column, " +
 			"--shorten, --set, --only, --two-years, --earliest, --zones, --similar and --ids; this file is " +
 			"NDJSON, so omit them")
@@ -50,6 +50,15 @@ type Similar string
 const (
 	Update Similar = "update"
 	Add    Similar = "add"
+)
+
+// IDChoice is the kind of ID that new events get. Without it, that depends on the row; see Plan.prefersShortID.
+type IDChoice string
+
+// The choices.
+const (
+	OwnIDs  IDChoice = "own"  // always a custom ID
+	AutoIDs IDChoice = "auto" // a short ID if one is free
 )
 
 // ContactChoice is the action for a contact that has a Conflict. Without it, the contact's rows are problems.
@@ -110,8 +119,8 @@ func (o *Options) Set(flag sheet.Flag) error {
 			return fmt.Errorf("--accounts %q: the choices are use and ignore", flag.Value)
 		}
 	case FlagIDs:
-		o.OwnIDs = value == "own"
-		if !o.OwnIDs && value != "auto" {
+		o.IDs = IDChoice(value)
+		if o.IDs != OwnIDs && o.IDs != AutoIDs {
 			return fmt.Errorf("--ids %q: use own or auto", flag.Value)
 		}
 	case FlagSkipInvalid:

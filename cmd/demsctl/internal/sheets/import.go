@@ -121,8 +121,8 @@ when uncompressed.`,
 	flags.String(importer.FlagSimilar, "",
 		"what to do with a row that resembles an existing event or guest: update (change that one) or add (create a new one)")
 	flags.String(importer.FlagIDs, "",
-		"kind of ID for new events: own (a custom ID, such as TOR:hamlet-0115) or auto (the default: a short ID, "+
-			"such as TORM100519, for a conference, seminar or trade show if one is available)")
+		"kind of ID for new events: own (a custom ID, such as TOR:hamlet-0115) or auto (a short ID, such as TORM100519, "+
+			"for a conference, seminar or trade show if one is available); by default, events with titles get custom IDs")
 	flags.Bool(importer.FlagSkipInvalid, false,
 		"skip rows that have problems and import the rest; the exit status is then 1")
 	flags.Bool(importer.FlagOverLimit, false, "exempt orders from seatsPerCustomer (managers only)")
