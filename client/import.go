@@ -17,9 +17,10 @@ const importTime = 100 * time.Second
 
 // Spreadsheet is a file to import, together with the same options that demsctl import has. Only Content is required.
 type Spreadsheet struct {
-	Content []byte // CSV, TSV, xlsx or NDJSON, up to 8 MiB
-	Name    string // the file name, used to recognise NDJSON and to guess the year of dates without one
-	Sheet   string // the workbook sheet to read; by default, every visible sheet with a header row
+	Content  []byte // CSV, TSV, xlsx or NDJSON, up to 8 MiB
+	Name     string // the file name, used to recognise NDJSON and to guess the year of dates without one
+	Sheet    string // the workbook sheet to read; by default, every visible sheet with a header row
+	Encoding string // of text that is not UTF-8, such as "windows-1252" or "macintosh"
 
 	Columns     []string // column meanings as heading=meaning, such as Artists=title
 	Type        string   // the event type for rows that have none
@@ -55,6 +56,7 @@ func (s *Spreadsheet) query() url.Values {
 
 	set("name", s.Name, s.Name != "")
 	set("sheet", s.Sheet, s.Sheet != "")
+	set("encoding", s.Encoding, s.Encoding != "")
 	set("type", s.Type, s.Type != "")
 	set("capacity", strconv.FormatUint(uint64(s.Capacity), 10), s.Capacity != 0)
 	set("date-order", s.DateOrder, s.DateOrder != "")

@@ -9,8 +9,9 @@ import (
 // PlanFile is a file that describes a hall's seats, together with the same options that demsctl plan put has. Only
 // Content is required.
 type PlanFile struct {
-	Content []byte // CSV, TSV, xlsx or JSON, up to 8 MiB
-	Sheet   string // the workbook sheet to read; by default, every visible sheet with a header row
+	Content  []byte // CSV, TSV, xlsx or JSON, up to 8 MiB
+	Sheet    string // the workbook sheet to read; by default, every visible sheet with a header row
+	Encoding string // of text that is not UTF-8, such as "windows-1252" or "macintosh"
 
 	Columns     []string // column meanings as heading=meaning, such as Seats=count
 	Set         []string // values for all lines, as column=value
@@ -42,7 +43,7 @@ type PlanPreview struct {
 func (c *Client) PreviewPlan(ctx context.Context, file *PlanFile) (*PlanPreview, error) {
 	table := &Spreadsheet{
 		Content: file.Content, Sheet: file.Sheet, Columns: file.Columns, Set: file.Set, Only: file.Only,
-		Shorten: file.Shorten, SkipInvalid: file.SkipInvalid,
+		Shorten: file.Shorten, SkipInvalid: file.SkipInvalid, Encoding: file.Encoding,
 	}
 	query := table.query()
 	if file.Category != "" {

@@ -61,7 +61,7 @@ func parseToken(source, text string) (string, error) {
 	case strings.HasPrefix(token, "-----BEGIN"):
 		return "", fmt.Errorf("%s contains a key or a certificate, not a token; to use a tokens.key file, set DEMS_KEY", source)
 	case strings.ContainsRune(token, 0):
-		return "", fmt.Errorf("%s contains NUL bytes, so it may be UTF-16 without a byte order mark; save it as UTF-8", source)
+		return "", fmt.Errorf("%s contains NUL bytes, so it may be UTF-32, or UTF-16 without a byte order mark; save it as UTF-8", source)
 	case !bearerToken.MatchString(token):
 		return "", fmt.Errorf("%s must contain one token on one line, and nothing else", source)
 	}

@@ -26,7 +26,7 @@ func scriptReader(source io.Reader) func() (string, error) {
 
 		line := strings.TrimSuffix(scanner.Text(), "\x1a") // the Windows copy command can end a file with Ctrl-Z
 		if strings.ContainsRune(line, 0) {
-			return "", errors.New("it contains NUL bytes, so it may be UTF-16 without a byte order mark; save it " +
+			return "", errors.New("it contains NUL bytes, so it may be UTF-32, or UTF-16 without a byte order mark; save it " +
 				"as UTF-8")
 		}
 		return line, nil

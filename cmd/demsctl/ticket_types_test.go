@@ -333,7 +333,7 @@ func TestTypesAndFollowingCapacitiesComeBackInBulk(t *testing.T) {
 func TestGuestListsWithTypes(t *testing.T) {
 	t.Parallel()
 
-	const line = "import - --set event=" + pan
+	const line = "import - --encoding windows-1252 --set event=" + pan
 	const want = "TORC:ann,TORE040331,seminar,3,5082ad2a,TORE040331,\"/C/1,/C/2,/C/3\",\"[\"\"Adult\"\",\"\"Élève, 65+\"\",\"\"=1+1\"\"]\"\n"
 	for name, list := range map[string]string{
 		"as typed":     "Customer,Place,Ticket Type\nann,C/1, adult \nann,C/2,\"e\u0301le\u0300ve, 65+\"\nann,C/3,=1+1\n",

@@ -131,8 +131,8 @@ func explainDecoding(data []byte, err error) error {
 				api.Shown(broken.JSONPointer.LastToken()))
 		}
 		if bytes.IndexByte(data, 0) >= 0 {
-			return api.Malformed("The body is not valid JSON: it contains zero bytes, so it may be UTF-16 without a byte order " +
-				"mark. Send UTF-8.")
+			return api.Malformed("The body is not valid JSON: it contains zero bytes, so it may be UTF-32, or UTF-16 without a " +
+				"byte order mark. Send UTF-8.")
 		}
 		return api.Malformed("The body is not valid JSON: %v (offset %d). Correct it and send it again.",
 			broken.Err, broken.ByteOffset)

@@ -112,9 +112,9 @@ func (x *exchange) readBody() error {
 	}
 
 	x.isRead = true
-	if wide && utf8.Valid(data) { // a body with a UTF-16 or UTF-32 byte order mark is never valid UTF-8
+	if wide && utf8.Valid(data) { // a body with a UTF-16 byte order mark is never valid UTF-8
 		return dems.Errorf(dems.UnsupportedMediaType,
-			"The charset is UTF-16 or UTF-32, but the body has no byte order mark. Send UTF-8.")
+			"The charset is UTF-16, but the body has no byte order mark. Send UTF-8.")
 	}
 
 	x.body = x.route.body()

@@ -13,7 +13,7 @@ import (
 )
 
 // checkMediaType returns an error unless header describes uncompressed application/json in a Unicode encoding. wide
-// reports whether the charset is UTF-16 or UTF-32, in which case the body must begin with a byte order mark.
+// reports whether the charset is UTF-16, in which case the body must begin with a byte order mark.
 func checkMediaType(header http.Header) (wide bool, err error) {
 	if len(header["Content-Encoding"]) > 0 {
 		return false, dems.Errorf(dems.UnsupportedMediaType, "Send the body uncompressed, without Content-Encoding.")
@@ -41,7 +41,7 @@ func checkMediaType(header http.Header) (wide bool, err error) {
 	switch withoutSeparators.Replace(strings.ToLower(charset)) {
 	case "utf8", "utf8sig", "ascii", "usascii":
 		return false, nil
-	case "utf16", "utf16le", "utf16be", "utf32", "utf32le", "utf32be":
+	case "utf16", "utf16le", "utf16be":
 		return true, nil
 	}
 	return false, dems.Errorf(dems.UnsupportedMediaType, "The charset %s is not supported. Send UTF-8.", api.Shown(charset))

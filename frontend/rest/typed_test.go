@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 
 	"dems"
 	"dems/frontend"
@@ -44,8 +43,6 @@ func TestBodyWithByteOrderMark(t *testing.T) {
 		"utf-8":    unicode.UTF8BOM,
 		"utf-16":   unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
 		"UTF-16BE": unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-		"utf-32":   utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
-		"utf32be":  utf32.UTF32(utf32.BigEndian, utf32.UseBOM),
 	} {
 		body, err := saved.NewEncoder().String(validCalls["bookEvent"].body + "\r\n")
 		if err != nil {
@@ -146,6 +143,7 @@ func TestRefusalsNameTheCause(t *testing.T) {
 		{book(`{"eventID":"TORM\u200b100519"}`, ""), dems.InvalidEventID, `TORM\\u200b100519`},
 		{book(`{"eventID":"TOR\u041c100519"}`, ""), dems.InvalidEventID, "U+041C is not ASCII"}, // a Cyrillic M
 		{add(`{"capacity":30.0}`), dems.InvalidCapacity, "decimal point"},
+		{book("\xff\xfe\x00\x00{\x00\x00\x00}\x00\x00\x00", ""), dems.MalformedRequest, "UTF-32"},
 		{book("{\x00}\x00", ""), dems.MalformedRequest, "UTF-16 without a byte order mark"},
 		{book("{\x00}\x00", jsonType+";charset=utf-16le"), dems.UnsupportedMediaType, "byte order mark"},
 		{book("{}", jsonType+";charset=latin1"), dems.UnsupportedMediaType, `charset \"latin1\"`},

@@ -26,7 +26,7 @@ func (r *Reading) readDocument() error {
 	}
 	if r.options.anyGiven {
 		return fmt.Errorf("--%s are for tables and pretix files; this file is a DEMS seating plan in JSON, so "+
-			"omit them", strings.Join(Flags, ", --"))
+			"omit them", strings.Join(tableFlags, ", --"))
 	}
 
 	text := r.texts.Document

@@ -18,11 +18,16 @@ const FlagCategory = "category"
 const FlagFront = "front"
 
 // Flags has the names of all flags that Options.Set takes.
-var Flags = []string{sheet.FlagColumn, sheet.FlagSet, sheet.FlagOnly, FlagCategory, sheet.FlagShorten, importer.FlagSkipInvalid, FlagFront}
+var Flags = slices.Concat(tableFlags, []string{sheet.FlagEncoding})
+
+// tableFlags are the flags that do not apply to a DEMS seating plan in JSON.
+var tableFlags = []string{
+	sheet.FlagColumn, sheet.FlagSet, sheet.FlagOnly, FlagCategory, sheet.FlagShorten, importer.FlagSkipInvalid, FlagFront,
+}
 
 // Options say what a table does not say itself.
 type Options struct {
-	shared   importer.Options // --only, --shorten and --skip-invalid
+	shared   importer.Options // --encoding, --only, --shorten and --skip-invalid
 	mappings []mapping
 	values   [meaningCount]string
 	category string
@@ -37,7 +42,7 @@ type mapping struct {
 
 // Set applies flag to o. Earlier copies of o are not affected.
 func (o *Options) Set(flag sheet.Flag) (err error) {
-	o.anyGiven = true
+	o.anyGiven = o.anyGiven || flag.Name != sheet.FlagEncoding
 	switch flag.Name {
 	case sheet.FlagColumn:
 		err = o.addMapping(flag.Value)
@@ -81,6 +86,11 @@ func (o *Options) setValue(text string) error {
 	}
 	o.values[m] = input.Trim(value)
 	return nil
+}
+
+// ForOpening returns the options for sheet.OpenTexts.
+func (o *Options) ForOpening() sheet.TextOptions {
+	return sheet.TextOptions{IsHeading: o.IsHeading, Shared: &o.shared.Options}
 }
 
 // IsHeading reports whether a cell may be part of a hall's header. Package sheet finds the header with it.

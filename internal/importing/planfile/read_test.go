@@ -27,7 +27,7 @@ func readFile(file string, flags ...string) (*Reading, error) {
 		}
 	}
 
-	texts, err := sheet.OpenTexts(context.Background(), strings.NewReader(file), "", options.IsHeading)
+	texts, err := sheet.OpenTexts(context.Background(), strings.NewReader(file), "", options.ForOpening())
 	if err != nil {
 		return nil, err
 	}

@@ -13,9 +13,7 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 
 	"dems/internal/importing/sheet/when"
 )
@@ -46,8 +44,6 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"mark":             "\ufeff" + with("eventID", `"eventID"`),
 		"UTF-16LE":         encoded(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), plainTable),
 		"UTF-16BE":         encoded(unicode.UTF16(unicode.BigEndian, unicode.UseBOM), plainTable),
-		"UTF-16, no mark":  encoded(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), plainTable),
-		"UTF-32":           encoded(utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), plainTable),
 		"titles":           "Spring; summer; autumn\nEvent,Book fair\n\n" + plainTable,
 		"empty rows":       with("\nTOR", "\n\n,,,\n \nTOR") + ",,,\n",
 		"comments":         with("\nTOR", "\n# to do\nTOR"),
@@ -61,9 +57,6 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	} {
 		expect(t, name, reading([]byte(text), "", testOptions()), plainReading)
 	}
-
-	got := reading([]byte(encoded(charmap.Windows1252, plainTable)), "", testOptions())
-	expect(t, "Windows-1252", got, plainReading+"\nnote: the file is not UTF-8 and is read as Windows-1252")
 }
 
 func TestTables(t *testing.T) {
@@ -128,35 +121,12 @@ func TestTables(t *testing.T) {
 		"date,slot\n13/04/2031,M\n04/14/2031,M":     "error: mixes the orders of day and month: row 2 has dmy",
 
 		"event,title\nTORM040331,Caf\xe9\nTORE040331,Café": "error: line 3 has UTF-8, and line 2 has bytes",
-		"event,title\nTORM040331,\x93ESPAÑA\x94":           "error: line 2 has UTF-8, and line 2 has bytes",
 		"event,title\nTORM040331,\x93IRM\xc3\x94 é":        "error: line 2 has UTF-8, and line 2 has bytes",
-		"event,title\nTORM040331,«Sûr» Caf\xe9":            "error: line 2 has UTF-8, and line 2 has bytes",
-		"event,title\nTORM040331,Caf\x8e":                  "error: line 2 is neither UTF-8 nor Windows-1252",
 		"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1":                 "error: an .xls file",
 		"\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR":              "error: neither text nor a workbook",
 		"<html><table>":                                    "error: HTML or XML",
 	} {
 		expect(t, text, reading([]byte(text), "", testOptions()), want)
-	}
-}
-
-func TestWindows1252ThatIsValidUTF8(t *testing.T) {
-	const note = "\nnote: the file is not UTF-8 and is read as Windows-1252"
-
-	for _, titles := range [][2]string{
-		{"JOSÉ’S", "Jazz"}, {"CAFÉ\u00a0: jazz", "Zoë"}, {"Zoë", "Viel Spaß…"}, {"MENÜ®", "OLÉ…"},
-		{"“AMANHÃ”", "Jazz"}, {"«IRMÃ» e ‘MAÇÃ’", "Zoë"},
-	} {
-		text := "event,title\nTORM040331," + titles[0] + "\nTORE040331," + titles[1]
-		want := "seminar/TORM040331|" + titles[0] + "\nseminar/TORE040331|" + titles[1]
-
-		expect(t, "Windows-1252", reading([]byte(encoded(charmap.Windows1252, text)), "", testOptions()), want+note)
-		expect(t, "UTF-8", reading([]byte(text), "", testOptions()), want)
-	}
-
-	for _, title := range []string{"Kɔfi", "ERDŐS", "BUCUREȘTI", "CŒUR", "ABɒ é"} {
-		got := reading([]byte("event,title\nTORM040331,"+title), "", testOptions())
-		expect(t, "UTF-8", got, "seminar/TORM040331|"+title)
 	}
 }
 
@@ -220,13 +190,13 @@ func TestLimitsOfText(t *testing.T) {
 	}
 
 	full := &File{Rows: MaxRows, limits: fileLimits}
-	more := text{io.NewSectionReader(strings.NewReader(plainTable), 0, int64(len(plainTable))), encoding.Nop}
+	more := text{io.NewSectionReader(strings.NewReader(plainTable), 0, int64(len(plainTable))), nil}
 	if err := full.readText(more, ""); !IsLimit(err) || !strings.Contains(err.Error(), "too many rows") {
 		t.Errorf("a row too many: %v", err)
 	}
 
 	long := strings.Repeat("x", maxRowBytes+2)
-	expect(t, "line", reading([]byte("event\n"+long), "", testOptions()), "error: line 2 is too long")
+	expect(t, "line", reading([]byte("event\n"+long), "", testOptions()), "error: row 2, column A")
 
 	open := "event\n\"" + strings.Repeat(long[:1023]+"\n", 1025)
 	expect(t, "quote", reading([]byte(open), "", testOptions()), "error: is a quote not closed?")

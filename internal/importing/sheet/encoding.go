@@ -3,34 +3,78 @@ package sheet
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
+	"golang.org/x/text/transform"
 )
+
+// FlagEncoding names the encoding of a text file that is not UTF-8 and has no byte order mark.
+const FlagEncoding = "encoding"
 
 const (
 	byteOrderMark = "\ufeff"
 	saveAsUTF8    = "save the file as UTF-8"
 )
 
-// text is a text file whose encoding is known. It differs from input.NewReader in two ways: it recognises encodings
-// without a byte order mark, and it keeps line ends, which may be part of a description.
+// parseEncoding returns the encoding that browsers know by name. It returns nil for UTF-8, which is the default.
+func parseEncoding(name string) (encoding.Encoding, error) {
+	if foldName(name) == "macroman" {
+		return charmap.Macintosh, nil
+	}
+
+	named, err := htmlindex.Get(name)
+	if err != nil {
+		return nil, errors.New("use the name of an encoding, such as windows-1252 or macintosh")
+	}
+	if named == unicode.UTF8 {
+		return nil, nil
+	}
+	return named, nil
+}
+
+// EncodingError is the error for a text file that can be read only if --encoding specifies its encoding.
+type EncodingError struct{ problem Problem }
+
+// Problem returns the question about the encoding. It advises no answer, because a wrong one garbles names.
+func (e *EncodingError) Problem() *Problem { return &e.problem }
+
+func (e *EncodingError) Error() string {
+	text := e.problem.Error()
+	for _, answer := range e.problem.Answers {
+		text += fmt.Sprintf("; %s %s", &answer, answer.Why)
+	}
+	return text
+}
+
+func askEncoding(line int, cause string, answers ...Flag) error {
+	return &EncodingError{Problem{Location: Location{Line: line}, Cause: cause, Answers: answers}}
+}
+
+// text is a text file whose encoding is known. Unlike input.NewReader, it keeps line ends, which may be part of a
+// description.
 type text struct {
 	file     *io.SectionReader
-	encoding encoding.Encoding
+	encoding encoding.Encoding // nil for UTF-8, and for UTF-16 with a byte order mark
 }
+
+func (t text) bytes() io.Reader { return io.NewSectionReader(t.file, 0, t.file.Size()) }
 
 // open returns a new reader of the text in UTF-8, without a byte order mark.
 func (t text) open() *bufio.Reader {
-	source := io.NewSectionReader(t.file, 0, t.file.Size())
-	reader := bufio.NewReaderSize(t.encoding.NewDecoder().Reader(source), 64<<10)
+	decoder := unicode.BOMOverride(encoding.UTF8Validator)
+	if t.encoding != nil {
+		decoder = t.encoding.NewDecoder()
+	}
+	reader := bufio.NewReaderSize(transform.NewReader(t.bytes(), decoder), 64<<10)
 
 	for {
 		start, _ := reader.Peek(len(byteOrderMark)) // the next read reports an error again
@@ -41,145 +85,122 @@ func (t text) open() *bufio.Reader {
 	}
 }
 
-// decode finds the encoding of a text file that begins with start.
-func decode(file *io.SectionReader, start []byte) (text, error) {
-	if wide := wideEncoding(start); wide != nil {
-		return text{file, wide}, nil
-	}
-	if bytes.IndexByte(start, 0) >= 0 {
-		return text{}, errors.New("the file contains NUL characters, so it is neither text nor a workbook; " + saveAs)
+// decode checks that all of file, which begins with start, can be decoded. It uses named, which may be nil, only for a
+// file that is not UTF-8, so that a job that always passes --encoding does not garble one that is.
+func decode(file *io.SectionReader, start []byte, named encoding.Encoding) (text, error) {
+	plain := text{file: file}
+	if wide, err := checkWide(start, named); wide || err != nil {
+		return text{file, named}, err
 	}
 
-	narrow, err := narrowEncoding(io.NewSectionReader(file, 0, file.Size()))
-	return text{file, narrow}, err
+	// BOMOverride does not validate what follows the mark of UTF-8.
+	_, err := io.Copy(io.Discard, transform.NewReader(plain.open(), encoding.UTF8Validator))
+	if !errors.Is(err, encoding.ErrInvalidUTF8) {
+		return plain, err
+	}
+
+	found, err := surveyText(plain.bytes(), false)
+	_, isSingleByte := named.(*charmap.Charmap) // other encodings have sequences that look like UTF-8
+	switch {
+	case err != nil:
+		return plain, err
+	case bytes.HasPrefix(start, []byte(byteOrderMark)):
+		return plain, fmt.Errorf("the file begins with the byte order mark of UTF-8, but line %d has bytes that are not "+
+			"UTF-8; correct that line, and %s", found.invalidLine, saveAsUTF8)
+	case found.utf8Line != 0 && (named == nil || isSingleByte):
+		return plain, fmt.Errorf("the file mixes encodings: line %d has UTF-8, and line %d has bytes that are not; %s",
+			found.utf8Line, found.invalidLine, saveAsUTF8)
+	case named == nil:
+		word := wordAt(file, found.invalidOffset)
+		return plain, askEncoding(found.invalidLine, "the file is not UTF-8, so its encoding is unknown; choose the one "+
+			"that spells the word correctly, or "+saveAsUTF8,
+			Flag{Name: FlagEncoding, Value: "windows-1252", Why: readingOf(word, charmap.Windows1252) + " (Windows-1252)"},
+			Flag{Name: FlagEncoding, Value: "macintosh", Why: readingOf(word, charmap.Macintosh) + " (Mac Roman)"})
+	}
+
+	decoded := text{file, named}
+	if found, err = surveyText(decoded.open(), true); err == nil && found.invalidLine != 0 {
+		err = fmt.Errorf("line %d has bytes that are not %s; pass another --encoding, or %s", found.invalidLine, named, saveAsUTF8)
+	}
+	return decoded, err
 }
 
-// wideEncoding recognises UTF-16 and UTF-32 by their byte order mark, or UTF-16 by the zero bytes that Latin letters
-// have. It returns nil for anything else.
-func wideEncoding(start []byte) encoding.Encoding {
-	var zeros [2]int
-	for i, b := range start {
-		if b == 0 {
-			zeros[i%2]++
-		}
+// checkWide handles a file that has NUL bytes in start, and no byte order mark of UTF-16. It reports whether named is
+// UTF-16, which explains them, and otherwise rejects the file.
+func checkWide(start []byte, named encoding.Encoding) (isNamed bool, err error) {
+	const unmarked = "the file is UTF-16 without a byte order mark; choose its encoding, or " + saveAsUTF8
+
+	var shape []byte
+	for _, b := range start[:min(len(start), 4)] {
+		shape = append(shape, "0x"[min(b, 1)])
 	}
-	mostlyAt := func(parity int) bool { return zeros[parity] > len(start)/4 && zeros[1-parity] <= len(start)/32 }
+	hasMark := func(mark string) bool { return bytes.HasPrefix(start, []byte(mark)) }
+	name, _ := htmlindex.Name(cmp.Or(named, unicode.UTF8)) // parseEncoding returns only encodings that have names
 
 	switch {
-	case bytes.HasPrefix(start, []byte("\xff\xfe\x00\x00")):
-		return utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)
-	case bytes.HasPrefix(start, []byte("\x00\x00\xfe\xff")):
-		return utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)
-	case bytes.HasPrefix(start, []byte("\xff\xfe")) || mostlyAt(1):
-		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	case bytes.HasPrefix(start, []byte("\xfe\xff")) || mostlyAt(0):
-		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
+	case hasMark("\xff\xfe\x00\x00"), hasMark("\x00\x00\xfe\xff"), string(shape) == "x000", string(shape) == "000x":
+		return false, errors.New("the file is UTF-32, which cannot be imported; " + saveAsUTF8)
+	case hasMark("\xff\xfe"), hasMark("\xfe\xff"), bytes.IndexByte(start, 0) < 0:
+		return false, nil
+	case string(shape) == "x0x0" && name != "utf-16le":
+		return false, askEncoding(1, unmarked, Flag{Name: FlagEncoding, Value: "utf-16le", Why: "reads it as UTF-16"})
+	case string(shape) == "0x0x" && name != "utf-16be":
+		return false, askEncoding(1, unmarked, Flag{Name: FlagEncoding, Value: "utf-16be", Why: "reads it as UTF-16"})
+	case strings.HasPrefix(name, "utf-16"):
+		return true, nil
 	}
-	return nil
+	return false, errors.New("the file contains NUL characters, so it is neither text nor a workbook; " + saveAs)
 }
 
-var (
-	// typicalUTF8 matches the accents and punctuation of UTF-8. Text in Windows-1252 rarely has these byte sequences.
-	typicalUTF8 = regexp.MustCompile("[À-ÿ\u2010-\u2027\ufeff]")
-	// quotedTilde matches a quotation in Windows-1252 that ends in Ã, such as “AMANHÃ”. Its last two bytes are also a
-	// letter in UTF-8. The opening quote must not follow a byte outside ASCII, or it could be part of a UTF-8 character.
-	quotedTilde = regexp.MustCompile(`(?:^|[[:ascii:]])(?:“[^”]*Ã”|‘[^’]*Ã’|«[^»]*Ã»)`)
-	// accidentalUTF8 matches Windows-1252 that is valid UTF-8, too: a word that ends in a capital with an
-	// accent or in ß, and then punctuation. CAFÉ’S would be read as CAFɒS.
-	accidentalUTF8 = regexp.MustCompile(`(?:[A-Z]{2}[ÈÉËÓÖÚÜ]|[a-z]ß)[…‘’“”–—\x{a0}«»®]`)
-	// otherCodePage matches what is left when another code page is read as Windows-1252: undefined
-	// bytes, the accents of Mac Roman and DOS, and words of another alphabet.
-	otherCodePage = regexp.MustCompile(`[\x{80}-\x{9f}\x{fffd}]|\p{Ll}[Ž‚ƒˆŠ]|\pL[‡„]\pL|[À-ÖØ-öø-ÿ]{5}|` +
-		`Ò\S*Ó|\p{Ll}[ÉÐÑ]|(?:^|[ \d])[ÐÑ][ \d]`)
-	// macQuotes matches the quotes and the apostrophe of Mac Roman, read as Windows-1252.
-	macQuotes = regexp.MustCompile(`Ò.*[\p{Ll}\d.,!?]Ó|\p{Ll}Õ|Õs\b`)
-)
-
-var errTooLong = errors.New("too long")
-
-// narrowEncoding detects whether source is in UTF-8, Windows-1252 or Mac Roman. It reads the whole file, because the
-// first accent may be on the last line. It rejects a file that mixes UTF-8 with another encoding, because part of it
-// would be misread.
-func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
-	var firstUTF8, firstOther, firstUnknown int
-	accidents, isOfMac := false, false
-
-	lines := newLineScanner(source, maxRowBytes)
-	number := 1
-	for ; lines.Scan(); number++ {
-		line := lines.Bytes()
-		if utf8.Valid(line) {
-			switch {
-			case firstUTF8 != 0 || isASCII(line):
-			case isASCII(accidentalUTF8.ReplaceAll(fromWindows1252(line), nil)):
-				accidents = true
-			default:
-				firstUTF8 = number
-			}
-			continue
-		}
-
-		if firstOther == 0 {
-			firstOther = number
-		}
-		if firstUTF8 == 0 && hasSomeUTF8(line) {
-			firstUTF8 = number
-		}
-		isOfMac = isOfMac || macQuotes.Match(fromWindows1252(line))
-		if firstUnknown == 0 && otherCodePage.Match(fromWindows1252(line)) {
-			firstUnknown = number
-		}
-	}
-
-	switch {
-	case errors.Is(lines.Err(), bufio.ErrTooLong):
-		return nil, fmt.Errorf("line %d is %w: the limit is %d MiB", number, errTooLong, maxRowBytes>>20)
-	case lines.Err() != nil:
-		return nil, lines.Err()
-	case firstOther == 0 && (firstUTF8 != 0 || !accidents):
-		return encoding.Nop, nil
-	case firstUTF8 != 0:
-		return nil, fmt.Errorf("the file mixes encodings: line %d has UTF-8, and line %d has bytes that are not; %s",
-			firstUTF8, firstOther, saveAsUTF8)
-	case isOfMac:
-		return charmap.Macintosh, nil
-	case firstUnknown != 0:
-		return nil, fmt.Errorf("line %d is neither UTF-8 nor Windows-1252; %s", firstUnknown, saveAsUTF8)
-	}
-	return charmap.Windows1252, nil
+// survey says where a text first has invalid bytes, and where it first has a character that only UTF-8 explains. A line
+// number is 0 if there is no such line.
+type survey struct {
+	invalidLine, utf8Line int
+	invalidOffset         int64
 }
 
-// hasSomeUTF8 reports whether a part of line, which is not valid UTF-8 as a whole, was written in UTF-8. Each quotedTilde
-// explains one match of typicalUTF8.
-func hasSomeUTF8(line []byte) bool {
-	typical := len(typicalUTF8.FindAll(line, -1))
-	return typical > 0 && typical > len(quotedTilde.FindAll(fromWindows1252(line), -1))
-}
+// surveyText reads source as UTF-8. If isDecoded is true, U+FFFD counts as invalid, because decoders write it for
+// undefined bytes.
+func surveyText(source io.Reader, isDecoded bool) (found survey, err error) {
+	reader := bufio.NewReader(source)
+	line, offset, previous := 1, int64(0), rune(0)
 
-// isASCII reports whether valid UTF-8 has only characters of one byte.
-func isASCII(text []byte) bool { return utf8.RuneCount(text) == len(text) }
-
-func fromWindows1252(text []byte) []byte {
-	decoded, _ := charmap.Windows1252.NewDecoder().Bytes(text) // it replaces what it cannot decode
-	return decoded
-}
-
-// newLineScanner returns a scanner of lines that end with LF, CRLF or CR.
-func newLineScanner(source io.Reader, longest int) *bufio.Scanner {
-	scanner := bufio.NewScanner(source)
-	scanner.Buffer(make([]byte, 64<<10), longest+len("\r\n"))
-
-	scanner.Split(func(data []byte, atEOF bool) (int, []byte, error) {
-		end := bytes.IndexAny(data, "\r\n")
+	for found.invalidLine == 0 || found.utf8Line == 0 {
+		r, size, err := reader.ReadRune()
 		switch {
-		case end < 0 && atEOF && len(data) > 0:
-			return len(data), data, nil
-		case end < 0 || !atEOF && string(data[end:]) == "\r":
-			return 0, nil, nil
-		case bytes.HasPrefix(data[end:], []byte("\r\n")):
-			return end + 2, data[:end], nil
+		case err == io.EOF:
+			return found, nil
+		case err != nil:
+			return found, err
+		case r == '\r', r == '\n' && previous != '\r':
+			line++
+		case r == utf8.RuneError && (size == 1 || isDecoded) && found.invalidLine == 0:
+			found.invalidLine, found.invalidOffset = line, offset
+		case r >= 'á' && r <= 'ú', r >= '‐' && r <= '…': // other sequences occur by chance, such as ’é in Mac Roman
+			found.utf8Line = cmp.Or(found.utf8Line, line)
 		}
-		return end + 1, data[:end], nil
-	})
-	return scanner
+		offset += int64(size)
+		previous = r
+	}
+	return found, nil
+}
+
+// wordAt returns the bytes of the word in file that includes the byte at offset, which is not ASCII.
+func wordAt(file io.ReaderAt, offset int64) []byte {
+	const reach = 20 // bytes on each side
+
+	at := int(min(offset, reach))
+	around, _ := head(io.NewSectionReader(file, offset-int64(at), 2*reach), 2*reach) // surveyText has read these bytes
+	endsWord := func(r rune) bool { return r < 'A' || r > 'Z' && r < 'a' || r > 'z' && r < utf8.RuneSelf }
+
+	at = min(at, len(around))
+	if length := bytes.IndexFunc(around[at:], endsWord); length >= 0 {
+		around = around[:at+length]
+	}
+	return around[bytes.LastIndexFunc(around[:at], endsWord)+1:]
+}
+
+func readingOf(word []byte, candidate encoding.Encoding) string {
+	decoded, _ := candidate.NewDecoder().Bytes(word) // it replaces what it cannot decode
+	return fmt.Sprintf("reads the word as %q", decoded)
 }

@@ -174,7 +174,7 @@ func TestReadingStopsAnywhere(t *testing.T) {
 			}
 		}
 
-		if _, err := limits.OpenBytes(ctx, data, "", ""); !errors.Is(err, context.Canceled) {
+		if _, err := limits.OpenBytes(ctx, data, "", "", new(Options)); !errors.Is(err, context.Canceled) {
 			t.Errorf("%s: %v after %d pauses", name, err, pauses)
 		}
 		stop()

@@ -15,7 +15,6 @@ import (
 	"strings"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 
 	"dems/internal/program/input"
 )
@@ -32,8 +31,9 @@ type File struct {
 
 	name     string
 	limits   Limits
-	mappings Mappings     // those that Open was given
-	stopped  func() error // the Err of the context
+	mappings Mappings          // those that Open was given
+	encoding encoding.Encoding // from --encoding, or nil
+	stopped  func() error      // the Err of the context
 	tables   []*table
 	causes   []string // the distinct causes of faults, stored once because a file can have millions of faults
 	records  spool
@@ -88,6 +88,15 @@ func Open(ctx context.Context, source io.Reader, name, sheet string, mappings ..
 	return (&File{name: name, limits: fileLimits, mappings: mappings}).openSource(ctx, source, sheet)
 }
 
+// Open is the function of that name with the encoding and the mappings of o.
+func (o *Options) Open(ctx context.Context, source io.Reader, name, sheet string) (*File, error) {
+	return o.newFile(name, fileLimits).openSource(ctx, source, sheet)
+}
+
+func (o *Options) newFile(name string, limits Limits) *File {
+	return &File{name: name, limits: limits, mappings: o.HeaderHints(), encoding: o.encoding}
+}
+
 func (f *File) openSource(ctx context.Context, source io.Reader, sheet string) (*File, error) {
 	var copied spool
 	defer copied.close()
@@ -99,9 +108,9 @@ func (f *File) openSource(ctx context.Context, source io.Reader, sheet string) (
 	return f.open(ctx, contents, sheet)
 }
 
-// OpenBytes is Open with other limits, for a file that is in memory.
-func (l Limits) OpenBytes(ctx context.Context, data []byte, name, sheet string, mappings ...Mapping) (*File, error) {
-	return (&File{name: name, limits: l, mappings: mappings}).openBytes(ctx, data, sheet)
+// OpenBytes is Options.Open with other limits, for a file that is in memory.
+func (l Limits) OpenBytes(ctx context.Context, data []byte, name, sheet string, options *Options) (*File, error) {
+	return options.newFile(name, l).openBytes(ctx, data, sheet)
 }
 
 func (f *File) openBytes(ctx context.Context, data []byte, sheet string) (*File, error) {
@@ -193,18 +202,9 @@ func (f *File) read(contents *io.SectionReader, name, sheet string) error {
 		return errors.New("the file is not a workbook, so it has no sheets; omit --sheet")
 	}
 
-	decoded, err := decode(contents, start)
-	isDocument := f.isHeading != nil && jsonObject.Match(bytes.TrimPrefix(start, []byte(byteOrderMark)))
-	if isDocument && errors.Is(err, errTooLong) { // programs write JSON on one line, in UTF-8
-		decoded.encoding, err = encoding.Nop, nil
-	}
+	decoded, err := decode(contents, start, f.encoding)
 	if err != nil {
 		return err
-	}
-	if decoded.encoding == charmap.Windows1252 {
-		f.note("the file is not UTF-8 and is read as Windows-1252")
-	} else if decoded.encoding == charmap.Macintosh {
-		f.note("the file is not UTF-8 and is read as Mac Roman")
 	}
 	return f.readText(decoded, name)
 }

@@ -20,7 +20,7 @@ type example struct{ table, flags, want string }
 // with problems it returns their flags. The flags have | between them.
 func meaningOf(t rapid.TB, table, flags string) (rows []string) {
 	options := ownOptions(strings.FieldsFunc(flags, func(r rune) bool { return r == '|' })...)
-	file, err := Open(context.Background(), strings.NewReader(table), "", "", options.Columns...)
+	file, err := options.Open(context.Background(), strings.NewReader(table), "", "")
 	if err != nil {
 		return []string{"error: " + err.Error()}
 	}
@@ -128,8 +128,8 @@ func TestNoPartOfACellIsDropped(t *testing.T) {
 		{"Date,End date,Title\n2031-03-04,5-6 March 2031,A", "", "?"},
 		{"Date,Title\n20-22/10/2031,A\n3-5/10/2031,B\n4-6 March 2031 19:00,C", "", "2031-10-20 2031-10-22 A; 2031-10-03 2031-10-05 B; ?"},
 		{"Date,Title\n10-12/10,A", "year=2031", "2031-10-10 2031-10-12 A"},
-		{"Date,Title\n2031-03-04,\xd2Hamlet\xd3 at Zo\x91\xd5s", "", "2031-03-04 “Hamlet” at Zoë’s"},
-		{"Date,Title\n2031-03-04,Jazz \xd0 live", "", "error: neither UTF-8 nor Windows-1252"},
+		{"Date,Title\n2031-03-04,\xd2Hamlet\xd3 at Zo\x91\xd5s", "encoding=macintosh", "2031-03-04 “Hamlet” at Zoë’s"},
+		{"Date,Title\n2031-03-04,Jazz \xd0 live", "", "error: --encoding macintosh"},
 	})
 }
 

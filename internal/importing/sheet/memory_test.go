@@ -65,7 +65,7 @@ func TestMarkupOfAWorkbookIsNotKept(t *testing.T) {
 		before := collected()
 		watch := &heapWatch{Context: t.Context(), atCheck: before.TotalAlloc, mostLive: before.HeapAlloc}
 
-		file, err := limits.OpenBytes(watch, data, "", "")
+		file, err := limits.OpenBytes(watch, data, "", "", new(Options))
 		if err == nil {
 			file.Close()
 		}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/text/encoding"
+
 	"dems"
 	"dems/internal/importing/sheet/when"
 	"dems/internal/program/safetext"
@@ -49,6 +51,7 @@ type Options struct {
 	Contacts bool     // read the guests' names and addresses
 
 	contactColumns []contactMapping
+	encoding       encoding.Encoding // nil for UTF-8
 }
 
 // Flag is an option as a command line has it.
@@ -125,6 +128,8 @@ func (o *Options) Set(flag Flag) (err error) {
 		}
 	case FlagColumn:
 		err = o.addMapping(flag.Value)
+	case FlagEncoding:
+		o.encoding, err = parseEncoding(flag.Value)
 	case FlagContacts:
 		o.Contacts = true
 	case FlagAddTypes:

@@ -32,8 +32,10 @@ type Problem struct {
 
 	// Kind groups problems whose causes differ only in the values that they quote. If it is empty, Cause is used.
 	Kind string `json:"-"`
-	// Fix is a flag that would settle the problem, or nil.
+	// Fix is the flag that is advised to settle the problem, or nil.
 	Fix *Flag `json:"-"`
+	// Answers are all flags of which any one would settle it. They may be omitted if Fix is the only one.
+	Answers []Flag `json:"-"`
 	// Without is the flag that ignores the column, or nil. It is advised if more than Tolerance percent of the rows
 	// have such problems.
 	Without   *Flag `json:"-"`

@@ -48,7 +48,7 @@ func ownOptions(flags ...string) Options {
 // commandsOf returns the commands and the notes of a file, or all its problems, each with its flag. A row without
 // an ID has the short one of its slot, and a cancelled row has no command.
 func commandsOf(data []byte, name, sheet string, options Options) ([]dems.Command, []string, error) {
-	file, err := Open(context.Background(), bytes.NewReader(data), name, sheet, options.Columns...)
+	file, err := options.Open(context.Background(), bytes.NewReader(data), name, sheet)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -47,20 +47,26 @@ func (r *TextRow) Cell(index int) string {
 	return ""
 }
 
+// TextOptions say how OpenTexts reads a file.
+type TextOptions struct {
+	IsHeading func(string) bool // recognises the caller's headings
+	Shared    *Options          // only --encoding is used
+}
+
 // OpenTexts reads a file as Open does, within lower limits. The header is the first of the rows that have the most
 // known headings, or else the first that is as wide as most.
-func OpenTexts(ctx context.Context, source io.Reader, sheet string, isHeading func(string) bool) (*Texts, error) {
+func OpenTexts(ctx context.Context, source io.Reader, sheet string, options TextOptions) (*Texts, error) {
 	limits := fileLimits
 	limits.Rows = maxTextRows
 	limits.Cells = maxTextCells
 	limits.TextBytes = maxTextBytes
 	limits.Columns = maxTextColumns
-	return textsOf((&File{limits: limits, isHeading: isHeading}).openSource(ctx, source, sheet))
+	return textsOf((&File{limits: limits, isHeading: options.IsHeading, encoding: options.Shared.encoding}).openSource(ctx, source, sheet))
 }
 
 // OpenTexts is the function of that name with other limits, for a file that is in memory.
-func (l Limits) OpenTexts(ctx context.Context, data []byte, sheet string, isHeading func(string) bool) (*Texts, error) {
-	return textsOf((&File{limits: l, isHeading: isHeading}).openBytes(ctx, data, sheet))
+func (l Limits) OpenTexts(ctx context.Context, data []byte, sheet string, options TextOptions) (*Texts, error) {
+	return textsOf((&File{limits: l, isHeading: options.IsHeading, encoding: options.Shared.encoding}).openBytes(ctx, data, sheet))
 }
 
 func textsOf(f *File, err error) (*Texts, error) {

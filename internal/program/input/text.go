@@ -8,28 +8,12 @@ package input
 import (
 	"bufio"
 	"bytes"
-	"errors"
 	"io"
 	"os"
 
-	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 	"golang.org/x/text/transform"
 )
-
-// marks lists the byte order marks. That of UTF-32LE begins with that of UTF-16LE, so it comes first.
-// unicode.BOMOverride is not suitable: it lacks UTF-32, and it holds back a stream's first two bytes.
-var marks = []struct {
-	bytes    string
-	encoding encoding.Encoding
-}{
-	{"\xef\xbb\xbf", encoding.Nop},
-	{"\xff\xfe\x00\x00", utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)},
-	{"\x00\x00\xfe\xff", utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)},
-	{"\xff\xfe", unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)},
-	{"\xfe\xff", unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)},
-}
 
 const byteOrderMark = "\ufeff"
 
@@ -54,16 +38,14 @@ func Decode(data []byte) []byte {
 }
 
 func isPlain(data []byte) bool {
-	for _, mark := range marks {
-		if bytes.HasPrefix(data, []byte(mark.bytes)) {
-			return false
-		}
+	if len(data) > 0 && mayBeUTF16(data[0]) || bytes.HasPrefix(data, []byte(byteOrderMark)) {
+		return false
 	}
 	return bytes.IndexByte(data, '\r') < 0 && !bytes.Contains(data, []byte("\n"+byteOrderMark))
 }
 
 // NewReader returns a reader of the text in UTF-8, with LF for every CRLF and CR. A byte order mark
-// selects UTF-8, UTF-16 or UTF-32. Text without one is taken as UTF-8, and invalid bytes stay as they
+// selects UTF-8 or UTF-16. Text without one is taken as UTF-8, and invalid bytes stay as they
 // are. Marks are dropped at the start of every line, where concatenated files have them.
 //
 // The reader passes on a line as soon as it is complete, so it suits a dialogue through pipes.
@@ -78,39 +60,23 @@ type reader struct {
 
 func (r *reader) Read(buffer []byte) (int, error) {
 	if r.decoded == nil {
-		found, err := detect(r.source)
+		start, err := r.source.Peek(1)
 		if err != nil {
 			return 0, err
 		}
-		r.decoded = transform.NewReader(found.NewDecoder().Reader(r.source), &lines{})
+
+		// BOMOverride waits for three bytes, which would hold back a short first line.
+		var decoded io.Reader = r.source
+		if mayBeUTF16(start[0]) {
+			decoded = transform.NewReader(r.source, unicode.BOMOverride(transform.Nop))
+		}
+		r.decoded = transform.NewReader(decoded, &lines{})
 	}
 	return r.decoded.Read(buffer)
 }
 
-// detect returns the encoding of a stream. It consumes nothing.
-func detect(source *bufio.Reader) (encoding.Encoding, error) {
-	for _, mark := range marks {
-		found, err := beginsWith(source, mark.bytes)
-		if found || err != nil {
-			return mark.encoding, err
-		}
-	}
-	return encoding.Nop, nil
-}
-
-// beginsWith waits for another byte only while all bytes so far match.
-func beginsWith(source *bufio.Reader, prefix string) (bool, error) {
-	for i := range len(prefix) {
-		start, err := source.Peek(i + 1)
-		if errors.Is(err, io.EOF) {
-			return false, nil
-		}
-		if err != nil || start[i] != prefix[i] {
-			return false, err
-		}
-	}
-	return true, nil
-}
+// mayBeUTF16 reports whether a byte order mark of UTF-16 can begin with first.
+func mayBeUTF16(first byte) bool { return first == 0xfe || first == 0xff }
 
 // lines is a transform.Transformer that ends every line with LF and drops the marks at its start.
 type lines struct {

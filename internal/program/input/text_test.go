@@ -13,6 +13,9 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 )
 
 func TestReadFile(t *testing.T) {
@@ -31,8 +34,6 @@ func TestReadFile(t *testing.T) {
 		"caf\xe9\r":                        "caf\xe9\n",
 		"\xff\xfe\xe9\x00\r\x00\n\x00":     "é\n",
 		"\xfe\xff\x00\xe9\xd8\x3c\xdf\xab": "é🎫",
-		"\xff\xfe\x00\x00\xe9\x00\x00\x00": "é",
-		"\x00\x00\xfe\xff\x00\x00\x00\xe9": "é",
 		"\xff\xfea\x00b":                   "a\ufffd",
 	} {
 		if err := os.WriteFile(path, []byte(saved), 0o600); err != nil {
@@ -83,15 +84,16 @@ func FuzzDecode(f *testing.F) {
 			t.Fatalf("byte by byte %q, %v; at once %q", got, err, want)
 		}
 
-		// UTF-16LE that begins with NUL looks like UTF-32LE.
-		if !utf8.ValidString(text) || strings.HasPrefix(text, "\x00") {
+		if !utf8.ValidString(text) {
 			return
 		}
-		for _, mark := range marks {
-			saved, err := mark.encoding.NewEncoder().String(text)
-			got := Decode([]byte(mark.bytes + saved))
+		for _, marked := range []encoding.Encoding{
+			unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+		} {
+			saved, err := marked.NewEncoder().String(text)
+			got := Decode([]byte(saved))
 			if err != nil || !bytes.Equal(got, want) {
-				t.Errorf("after the mark %q: %q, %v; want %q", mark.bytes, got, err, want)
+				t.Errorf("in %s: %q, %v; want %q", marked, got, err, want)
 			}
 		}
 	})

@@ -132,6 +132,7 @@ when uncompressed.`,
 	flags.String(importer.FlagAccounts, "",
 		"what to do with a new row that has the name and address of an account: use (book it for the account) or "+
 			"ignore (do not look for accounts, or warn of them)")
+	addEncodingFlag(flags)
 	flags.StringVar(&job.rejects, "rejects", "",
 		"write the rows that were not imported to this `file`, with the reasons; - means standard output")
 	flags.StringVar(&job.sheet, "sheet", "",
@@ -174,9 +175,9 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 	j.meter = newMeter(p)
 	defer j.meter.clear()
 
-	j.file, err = openTable(p, ctx, j.path, j.sheet, options.HeaderHints(), j.meter)
+	j.file, err = openTable(p, ctx, j.path, j.sheet, &options.Options, j.meter)
 	if err != nil {
-		return err
+		return explainEncoding(err, j.path, j.commandLine)
 	}
 	defer j.file.Close()
 
@@ -238,7 +239,7 @@ func saveMemory(rows int) {
 }
 
 // openTable reads a file, or standard input for "-", and prints its notes.
-func openTable(p *cli.Program, ctx context.Context, path, sheetName string, columns sheet.Mappings,
+func openTable(p *cli.Program, ctx context.Context, path, sheetName string, options *sheet.Options,
 	meter *meter) (*sheet.File, error) {
 	if path != "-" {
 		meter.show("reading %s", path)
@@ -246,7 +247,7 @@ func openTable(p *cli.Program, ctx context.Context, path, sheetName string, colu
 
 	var file *sheet.File
 	err := withSource(p, path, func(source io.Reader) (err error) {
-		file, err = sheet.Open(ctx, source, path, sheetName, columns...)
+		file, err = options.Open(ctx, source, path, sheetName)
 		return err
 	})
 	meter.clear()

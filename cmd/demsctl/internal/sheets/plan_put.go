@@ -74,6 +74,7 @@ and exits with status 2.`,
 		"truncate section and row names that are too long, and replace forbidden characters with spaces")
 	flags.Bool(importer.FlagSkipInvalid, false,
 		"skip duplicate seats and lines that have problems; the exit status is then 1")
+	addEncodingFlag(flags)
 	flags.StringVar(&j.sheet, "sheet", "",
 		"workbook sheet to read (default: every visible sheet that has a header row)")
 	flags.BoolVar(&j.dryRun, "dry-run", false, "show the seat map without contacting the cluster")
@@ -129,13 +130,13 @@ func (j *planJob) run(ctx context.Context, p *cli.Program) error {
 
 func (j *planJob) read(ctx context.Context, p *cli.Program) (reading *planfile.Reading, err error) {
 	err = withSource(p, j.path, func(source io.Reader) error {
-		texts, err := sheet.OpenTexts(ctx, source, j.sheet, j.options.IsHeading)
+		texts, err := sheet.OpenTexts(ctx, source, j.sheet, j.options.ForOpening())
 		if err == nil {
 			reading, err = planfile.Read(texts, j.options)
 		}
 		return err
 	})
-	return reading, err
+	return reading, explainEncoding(err, j.path, j.commandLine)
 }
 
 func (j *planJob) put(ctx context.Context, p *cli.Program, reading *planfile.Reading) error {

@@ -78,7 +78,7 @@ func parseSecrets(text string) ([][]byte, error) {
 // splitSecrets drops comments and prefixes, and joins the lines that openssl and base64 wrap.
 func splitSecrets(text string) (secrets []writtenSecret, err error) {
 	if strings.ContainsRune(text, 0) {
-		return nil, errors.New("it contains NUL bytes, so it may be UTF-16 without a byte order mark; save it as UTF-8")
+		return nil, errors.New("it contains NUL bytes, so it may be UTF-32, or UTF-16 without a byte order mark; save it as UTF-8")
 	}
 
 	wrapped := false

@@ -38,7 +38,7 @@ func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *Hal
 	}
 
 	err = s.inTurn(ctx, &request, func(ctx context.Context, limits sheet.Limits) error {
-		texts, err := limits.OpenTexts(ctx, request.File, request.Query.Get(sheetParameter), options.IsHeading)
+		texts, err := limits.OpenTexts(ctx, request.File, request.Query.Get(sheetParameter), options.ForOpening())
 		if err == nil {
 			preview, err = describeHall(texts, options)
 		}

@@ -126,7 +126,7 @@ func (s *Server) withPlan(ctx context.Context, request *Request, use func(contex
 	return s.inTurn(ctx, request, func(ctx context.Context, limits sheet.Limits) (err error) {
 		j := &job{request: request, session: &session{config: &s.config, user: request.User, verify: request.Verify, audit: request.Audit}}
 		j.file, err = limits.OpenBytes(ctx, request.File, request.Query.Get(nameParameter),
-			request.Query.Get(sheetParameter), options.HeaderHints()...)
+			request.Query.Get(sheetParameter), &options.Options)
 		if err != nil {
 			return fileError{err}
 		}
