@@ -2,6 +2,8 @@ package dems
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -127,6 +129,12 @@ func (u UserID) AppendText(dst []byte) []byte {
 }
 
 func (u UserID) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
+
+// Fingerprint returns a hash of the ID, by which an event remembers a customer who has left it.
+func (u UserID) Fingerprint() uint64 {
+	digest := sha256.Sum256(u.AppendText(make([]byte, 0, 80)))
+	return binary.BigEndian.Uint64(digest[:])
+}
 
 // Compare orders users by city and role. Within those, short IDs come first, sorted by number, followed by custom IDs,
 // sorted by name.

@@ -43,7 +43,9 @@ type Spreadsheet struct {
 
 	Contacts       bool   // also stores the guests' names and email addresses
 	ContactChanges string // "apply" or "keep": what to do with a contact that needs confirmation
-	Accounts       string // "use" or "ignore": what to do with a new row that has the name and address of an account
+	Accounts       string // "use" (the default) or "ignore": what to do with a new row that has the name and address of an account
+	Cancelled      string // "cancel" or "keep": what to do with a booking or an event whose row is now cancelled
+	Rebook         bool   // also books the guests who have given up their seats
 }
 
 func (s *Spreadsheet) query() url.Values {
@@ -76,6 +78,8 @@ func (s *Spreadsheet) query() url.Values {
 	set("contacts", "true", s.Contacts)
 	set("contact-changes", s.ContactChanges, s.ContactChanges != "")
 	set("accounts", s.Accounts, s.Accounts != "")
+	set("cancelled", s.Cancelled, s.Cancelled != "")
+	set("rebook", "true", s.Rebook)
 	return query
 }
 

@@ -92,6 +92,8 @@ type ImportCounts struct {
 	Cancelled int `json:"cancelled"` // rows that the file marks as cancelled
 	Invalid   int `json:"invalid"`   // rows that have problems
 	Unchosen  int `json:"unchosen"`  // rows that Spreadsheet.Only excludes
+	Left      int `json:"left"`      // rows that are skipped, because their guests have given up their seats
+	Removed   int `json:"removed"`   // rows whose bookings or events are cancelled because of Spreadsheet.Cancelled
 }
 
 // ImportTrial is what a preview would show if you used the advised options.

@@ -94,7 +94,7 @@ func (p *Plan) listNewGuests() (guests, cancelled []*newGuest, _ error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		if row.CancelledGuest.Address.Canonical != "" {
+		if row.Cancelled && row.Contact.Address.Canonical != "" {
 			cancelled = append(cancelled, p.cancelledGuest(row, onDate))
 		}
 		event, customer := p.eventOf(row), row.Command.Customer

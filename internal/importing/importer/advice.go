@@ -21,8 +21,6 @@ type Advice struct {
 	OmitsContacts bool
 	// NeedsConfirmation reports that, with these flags, some rows would change contacts in a way that is never advised.
 	NeedsConfirmation bool
-	// Namesakes warns of the rows that would share an ID with these flags. It may be empty.
-	Namesakes string
 	// Tables describes how the file is read with these flags.
 	Tables []sheet.Table
 }
@@ -43,9 +41,6 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 
 	for round := range rounds {
 		flags := plan.nextFlags(tried)
-		if plan.sharesImportedID || !plan.hasOnlyCorrectionsShownBy(p) {
-			flags = without(flags, []sheet.Flag{applyFlag})
-		}
 		if round == 0 && first != nil {
 			flags = first
 		}
@@ -68,13 +63,6 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 		}
 	}
 
-	// Only now are the events known, and with them the IDs that their guests already have. Columns that are in first
-	// don't count as advised here, so this starts again only once.
-	people := plan.betterPeople(without(advised, first))
-	if len(without(people, first)) > 0 {
-		return p.advise(ctx, cluster, slices.Concat(first, people))
-	}
-
 	corrected, err := plan.keepTypeColumn(ctx, advised, cluster)
 	if corrected {
 		plan, err = p.with(ctx, advised, false, cluster)
@@ -84,9 +72,8 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 	}
 
 	advice := &Advice{Flags: advised, Left: &plan.Problems, OmitsContacts: plan.omitsContacts(), Tables: plan.Tables()}
-	advice.Namesakes = plan.namesakes.warning()
 	advice.NeedsConfirmation = slices.ContainsFunc(plan.Problems.Groups, func(g *Group) bool { return g.fix == &applyFlag })
-	if len(advice.Left.Headers) > 0 || plan.sharesImportedID && plan.Blocked() { // only a change of the file helps
+	if len(advice.Left.Headers) > 0 { // only a change of the file helps
 		return advice, nil
 	}
 	if plan.maySkipInvalid() && !advice.NeedsConfirmation {
@@ -113,27 +100,6 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 func (p *Plan) maySkipInvalid() bool {
 	hasValidRows := p.Problems.Rows+p.cancelled+p.unchosen < p.file.Rows
 	return p.Problems.Rows > 0 && hasValidRows && !p.options.SkipInvalid && !p.mayBeGuestList
-}
-
-// hasOnlyCorrectionsShownBy reports whether --contact-changes apply may be advised for p. The user sees only the changes
-// of shown, the plan of her own flags, and would confirm any others blindly. A row with another name and another
-// address is no correction: it would hand that customer's tickets to somebody else.
-func (p *Plan) hasOnlyCorrectionsShownBy(shown *Plan) bool {
-	seen := make(map[sheet.Location]*listedGuest)
-	for _, g := range shown.listed {
-		if g.conflict != "" {
-			seen[g.rows[0].location] = g
-		}
-	}
-
-	return !slices.ContainsFunc(p.listed, func(g *listedGuest) bool {
-		if g.conflict == "" {
-			return false
-		}
-		before := seen[g.rows[0].location]
-		isSeen := before != nil && before.Name == g.Name && before.Address == g.Address && before.storedID() == g.storedID()
-		return !isSeen || isStranger(g.Contact, g.stored)
-	})
 }
 
 // tryOut sets advice.Forecast. If rows are rejected with unknown_category, it also tries the flag categories, which may
@@ -207,11 +173,6 @@ func (p *Plan) isIDFlag(flag sheet.Flag) bool {
 func (p *Plan) with(ctx context.Context, flags []sheet.Flag, dryRun bool, cluster Cluster) (*Plan, error) {
 	options := p.options
 	options.KeepCauses, options.DryRun = false, dryRun
-
-	// Flags can change the IDs.
-	options.SameGuests = nil
-	options.AccountOf = nil
-	options.matches = nil
 
 	for _, flag := range flags {
 		flag.Value = cmp.Or(flag.StandIn, flag.Value)

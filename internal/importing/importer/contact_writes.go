@@ -15,7 +15,7 @@ type ContactCounts struct {
 	Updated     int `json:"updated"`
 	Unchanged   int `json:"unchanged"`
 	Kept        int `json:"kept"`        // left as they are by --contact-changes keep
-	Unconfirmed int `json:"unconfirmed"` // their rows are problems, except those of findMisreadContacts
+	Unconfirmed int `json:"unconfirmed"` // their rows are problems
 }
 
 // ContactChange is a contact as the import would store it. It is only for a preview, and must not be logged.

@@ -19,7 +19,6 @@ type listedGuest struct {
 	stored        *dems.Contact // nil if the cluster has none
 	conflict      Conflict
 	missesTickets bool // the file has a new address for a guest who has already booked
-	wasMisread    bool // the stored contact is kept with a warning; see findMisreadContacts
 }
 
 type guestRow struct {
@@ -87,14 +86,14 @@ func (p *Plan) readingWithContacts() (*sheet.Reading, error) {
 // listGuests fills p.listed from the rows that are imported.
 func (p *Plan) listGuests() error {
 	byID := make(map[dems.UserID]*listedGuest)
-	var unnamed, shared rowList
+	var unnamed rowList
 
 	for row, err := range p.reading.Rows() {
 		if err != nil {
 			return err
 		}
 		event, customer := p.eventOf(row), row.Command.Customer
-		if row.Contact == (sheet.Contact{}) || p.invalid[row.Index] || !p.mayExist(event) {
+		if row.Cancelled || row.Contact == (sheet.Contact{}) || p.invalid[row.Index] || !p.mayExist(event) {
 			continue
 		}
 
@@ -107,8 +106,6 @@ func (p *Plan) listGuests() error {
 
 		switch {
 		case g.merge(row.Contact):
-		case row.Contact.NameIsAdvisory && row.Contact.Address.Canonical == g.Address.Canonical:
-			shared.add(row.Location)
 		case p.partyOf(row) != nil: // the row has its own seat, as a companion in an order has
 			unnamed.add(row.Location)
 		default:
@@ -118,10 +115,6 @@ func (p *Plan) listGuests() error {
 		g.rows = append(g.rows, guestRow{location: row.Location, index: row.Index, event: event})
 	}
 
-	if shared.count > 0 {
-		p.warn("these rows have the address of an earlier row, so they become the same guest despite their other names: %s; "+
-			"for a new list, also read the names with --column HEADING=person", &shared)
-	}
 	if unnamed.count > 0 {
 		p.warn("a customer has only one contact, so these rows get their seats under the name and address of an earlier row "+
 			"with the same ID: %s", &unnamed)
@@ -142,7 +135,6 @@ func (g *listedGuest) merge(row sheet.Contact) bool {
 	}
 
 	g.Name = cmp.Or(g.Name, row.Name)
-	g.Version11Name = cmp.Or(g.Version11Name, row.Version11Name)
 	g.Address = cmp.Or(g.Address, row.Address)
 	g.AddressIsInID = g.AddressIsInID || row.AddressIsInID
 	g.KeepsID = g.KeepsID || row.KeepsID
@@ -246,7 +238,6 @@ func (p *Plan) compareContacts(ctx context.Context, cluster Cluster, absent map[
 	if err != nil {
 		return err
 	}
-	p.findMisreadContacts()
 	p.rejectGuestsBookedSeparately(absent)
 	p.rejectUnconfirmed()
 	p.noteReplacedGuests()
@@ -265,34 +256,6 @@ func (p *Plan) noteReplacedGuests() {
 		p.warn("these rows replace both the name and the address of a customer, whose earlier tickets then belong to the "+
 			"new person: %s", &replaced)
 	}
-}
-
-// findMisreadContacts finds the conflicts that version 0.11.0 did not see, because it read other columns. The same
-// command must still succeed, so these guests keep their stored contacts, with a warning.
-func (p *Plan) findMisreadContacts() {
-	var misread rowList
-	for _, g := range p.listed {
-		if conflictCauses[g.conflict] != "" && p.options.ContactChanges == "" && g.mayBeMisread() {
-			g.wasMisread = true
-			misread.add(g.rows[0].location)
-		}
-	}
-	if misread.count > 0 {
-		p.warn("the stored names or addresses of some guests differ from those in the file, and stay as they are: %s; to correct them, "+
-			"check the changes with --dry-run, and then confirm them with --contact-changes", &misread)
-	}
-}
-
-// mayBeMisread reports whether the columns that version 0.11.0 read agree with the stored contact of g. The stored name in
-// any other cell is no such sign, because a relative may have it as an emergency contact.
-func (g *listedGuest) mayBeMisread() bool {
-	if g.stored == nil {
-		return g.AddressIsAdvisory
-	}
-	hasEarlierName := g.Version11Name != "" && g.Version11Name == sheet.PlainName(g.stored.Name)
-	nameAgrees := !g.setsName() || g.NameIsAdvisory || hasEarlierName
-	addressAgrees := !g.setsAddress() || g.AddressIsAdvisory
-	return nameAgrees && addressAgrees
 }
 
 // noteMissedTickets warns of the guests whose address comes too late, because no email is sent about the past.
@@ -342,7 +305,7 @@ func (p *Plan) hasOtherBookings(customer dems.UserID, schedule *Answer) bool {
 
 func (p *Plan) rejectUnconfirmed() {
 	for _, g := range p.listed {
-		if cause := conflictCauses[g.conflict]; cause != "" && p.options.ContactChanges == "" && !g.wasMisread {
+		if cause := conflictCauses[g.conflict]; cause != "" && p.options.ContactChanges == "" {
 			p.rejectGuest(g, &applyFlag, cause+"; if the row is another person, give it another ID; if it is the same person, "+
 				"pass "+applyFlag.String())
 		}

@@ -392,27 +392,6 @@ func TestUnclearNamesAreNotDroppedSilently(t *testing.T) {
 	}
 }
 
-func TestRowsThatWouldShareAnIDAreNamed(t *testing.T) {
-	for _, test := range []struct{ list, column string }{
-		{"ID,Start time,Completion time,Email,Name,Name2\n1,1/3/31 9:00,1/3/31 9:05,anonymous,,Marie Tremblay\n" +
-			"2,1/3/31 9:00,1/3/31 9:05,anonymous,,Marie Tremblay\n", "ID"},
-		{"Parent name,Parent email,Child name\nAnn Lee,a@example.org,Bob\nAnn Lee,a@example.org,Cy\n", "Child name"},
-	} {
-		wantFlag := test.column + "=person"
-		for _, flags := range [][]string{nil, {forChess}} {
-			m := newChessClub(t)
-			advice, err := m.plan(test.list, flags...).Advise(context.Background(), m)
-			m.must(err)
-			if !strings.Contains(advice.Namesakes, wantFlag) || !strings.Contains(advice.Namesakes, "row 3") {
-				t.Errorf("with %q, the advice warns %q, want row 3 and %s", flags, advice.Namesakes, wantFlag)
-			}
-			if plan := m.follow(test.list, flags...); !hasNote(plan, wantFlag) {
-				t.Errorf("with %q, got the notes %q, want one with %s", flags, plan.Notes(), wantFlag)
-			}
-		}
-	}
-}
-
 func TestListsOfParentsAskForTheNames(t *testing.T) {
 	for _, header := range []string{"Parent name,Parent email,Child name", "Nom du parent,Courriel du parent,Nom de l'enfant"} {
 		plan := newChessClub(t).follow(header+"\nAnn Lee,a@example.org,Bob Lee\n", forChess)

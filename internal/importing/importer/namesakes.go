@@ -51,7 +51,7 @@ func (p *Plan) rejectGuestsBookedSeparately(absent map[trait][]*dems.Contact) {
 	}
 
 	for _, g := range p.listed {
-		isKept := g.wasMisread || g.conflict != "" && p.options.ContactChanges == Keep
+		isKept := g.conflict != "" && p.options.ContactChanges == Keep
 		writesContact := (g.setsName() || g.setsAddress()) && !isKept
 		if !writesContact || g.KeepsID || g.conflict == SimilarGuest {
 			continue

@@ -16,6 +16,8 @@ type Options struct {
 	IDs            IDChoice
 	ContactChanges ContactChoice
 	Accounts       AccountChoice
+	Cancelled      CancelledChoice
+	Rebook         bool // guests who have given up their seats are booked again
 	SendsMail      bool // the cluster emails its guests; see Plan.Audience and checkRecipients
 	SkipInvalid    bool // rows with problems are left out, and the rest is imported
 	OverLimit      bool // orders are exempt from seatsPerCustomer
@@ -80,6 +82,15 @@ const (
 	Ignore AccountChoice = "ignore"
 )
 
+// CancelledChoice is the action for a booking or an event whose row is cancelled. Without it, the import asks.
+type CancelledChoice string
+
+// The choices.
+const (
+	Cancel        CancelledChoice = "cancel"
+	KeepCancelled CancelledChoice = "keep"
+)
+
 // The names of the flags, beside those of package sheet.
 const (
 	FlagSimilar     = "similar"
@@ -89,6 +100,8 @@ const (
 
 	FlagContactChanges = "contact-changes"
 	FlagAccounts       = "accounts"
+	FlagCancelled      = "cancelled"
+	FlagRebook         = "rebook"
 )
 
 // Flags has the names of all flags that Set takes.
@@ -97,6 +110,7 @@ var Flags = []string{
 	sheet.FlagType, sheet.FlagCapacity, sheet.FlagDateOrder, sheet.FlagYear, sheet.FlagColumn, sheet.FlagAddTypes,
 	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid, sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest,
 	sheet.FlagZones, sheet.FlagTwoYears, FlagOverLimit, sheet.FlagContacts, FlagContactChanges, FlagAccounts,
+	FlagCancelled, FlagRebook,
 }
 
 // Set applies flag to o. Earlier copies of o are not affected.
@@ -119,6 +133,13 @@ func (o *Options) Set(flag sheet.Flag) error {
 		if o.Accounts != Use && o.Accounts != Ignore {
 			return fmt.Errorf("--accounts %q: the choices are use and ignore", flag.Value)
 		}
+	case FlagCancelled:
+		o.Cancelled = CancelledChoice(value)
+		if o.Cancelled != Cancel && o.Cancelled != KeepCancelled {
+			return fmt.Errorf("--cancelled %q: use cancel or keep", flag.Value)
+		}
+	case FlagRebook:
+		o.Rebook = true
 	case FlagIDs:
 		o.IDs = IDChoice(value)
 		if o.IDs != OwnIDs && o.IDs != AutoIDs {

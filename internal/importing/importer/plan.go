@@ -67,15 +67,13 @@ type Plan struct {
 
 	keptBytes int // of the cluster's events and seats
 
-	booked map[dems.EventKey]*guests
-	seats  map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
-	// singleSeats has the guests who have one seat, although their rows have more; see keepsSingleSeat.
-	singleSeats map[guest]bool
-	parties     map[partyKey]*party
-	orders      bool // some rows are items of orders
-	early       earlyRows
-	past        pastEvents
-	namesakes   namesakes
+	booked    map[dems.EventKey]*guests
+	seats     map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
+	parties   map[partyKey]*party
+	orders    bool // some rows are items of orders
+	early     earlyRows
+	past      pastEvents
+	namesakes namesakes
 
 	types  ticketTypes
 	former formerTypes
@@ -190,7 +188,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return p, err
 	}
 	p.markDoubledGuests()
-	return p, p.noteSingleSeats()
+	return p, nil
 }
 
 // compareGuests compares the file's guests with those whom the cluster knows. If it finds that some have other IDs, it
@@ -275,10 +273,16 @@ func (p *Plan) collect() error {
 		}
 
 		command := &row.Command
-		if !row.Cancelled {
-			p.join(row)
-			p.early.see(row)
+		if row.Cancelled {
+			p.seeCancelled(row)
+			if p.hasAnswered(row) {
+				retracted[guest{command.Event, command.Customer}] = sheet.Row{Location: row.Location, Index: row.Index}
+			}
+			continue
 		}
+
+		p.join(row)
+		p.early.see(row)
 		if row.Details.Plan != "" {
 			p.halls.named[row.Index] = row.Details.Plan
 		}
@@ -294,15 +298,6 @@ func (p *Plan) collect() error {
 		switch {
 		case len(row.Problems) > 0:
 			p.reject(row.Index, row.Problems...)
-		case row.Cancelled:
-			if row.Unchosen {
-				p.unchosen++
-			} else {
-				p.cancelled++
-			}
-			if p.hasAnswered(row) {
-				retracted[guest{command.Event, command.Customer}] = sheet.Row{Location: row.Location, Index: row.Index}
-			}
 		case p.file.Format == sheet.NDJSON:
 			p.usedTypes[command.Event.TypeName] = true
 			p.seeLine(row)
@@ -332,6 +327,18 @@ func (p *Plan) collect() error {
 	}
 	p.early.orders = nil
 	return p.rejectRetracted(retracted)
+}
+
+// seeCancelled counts a row that is not wanted.
+func (p *Plan) seeCancelled(row *sheet.Row) {
+	if row.Unchosen {
+		p.unchosen++
+	} else {
+		p.cancelled++
+	}
+	if row.IsWithdrawn && row.Command.Op == dems.AddEvent {
+		p.seeCancelledEvent(row)
+	}
 }
 
 // isAnswer reports whether row is a guest's whole reply to an invitation, and not one of several orders or tickets.
@@ -428,54 +435,4 @@ func (p *Plan) checkDays() error {
 		}
 	}
 	return nil
-}
-
-// checkNewEvents rejects the rows whose events are new and lack what a new event needs. It counts the events
-// that the other rows put into the past.
-func (p *Plan) checkNewEvents() {
-	var stillClosing examples
-	for t := range p.validTargets() {
-		var problems []*sheet.Problem
-		isNew := p.events.get(t.key) == nil && p.manages(t.city)
-
-		if isNew && !t.hasCapacity && !t.hasPlan && p.options.Capacity == 0 {
-			problem := p.reading.Blame(t.location, "capacity", "",
-				"the event is new and needs a capacity: add one to the row, or pass --capacity")
-			problem.Fix = &sheet.CapacityFlag
-			problems = append(problems, problem)
-		}
-		if isNew && !t.date.Valid() {
-			problem := p.reading.Blame(t.location, "eventID", t.key.ID.Name, "there is no event with this ID, and a new one needs a date")
-			problem.Fix = p.reading.DateFlag
-			problems = append(problems, problem)
-		}
-
-		if len(problems) > 0 {
-			p.reject(t.index, problems...)
-			continue
-		}
-
-		if p.manages(t.city) {
-			p.usedTypes[t.key.TypeName] = true
-		}
-		p.countPast(t.location, t.key, t.end, p.events.get(t.key))
-		if p.leavesClosingTime(t, p.events.get(t.key)) {
-			stillClosing.add("%s in %s", t.key, t.location)
-		}
-	}
-
-	if stillClosing.count > 0 {
-		p.note("the date changes, but not the time at which sales close, for %s", &stillClosing)
-	}
-}
-
-// leavesClosingTime reports whether t moves the event present to another day without changing its closing time. present
-// is nil if the event is new.
-func (p *Plan) leavesClosingTime(t *target, present *packedEvent) bool {
-	if present == nil || !t.key.ID.IsOwn() || !t.date.Valid() {
-		return false
-	}
-	before := present.view().Details
-	stays := t.closes == before.Closes.UnixMilli() || t.closes == 0 && !p.canMove(before.Closes)
-	return t.date != before.Date && !before.Closes.IsZero() && stays
 }

@@ -84,58 +84,6 @@ func (p *Problems) advise(problem *sheet.Problem, fix *sheet.Flag) {
 	}
 }
 
-var (
-	updateFlag = sheet.Flag{Name: FlagSimilar, Value: string(Update),
-		Why: "changes the similar events, whose customers keep their seats; use add instead if they are different events"}
-	addFlag = sheet.Flag{Name: FlagSimilar, Value: string(Add),
-		Why: "creates new events, and the similar ones stay on sale; use update instead if they are the same, but " +
-			"an event cannot change its type, and one with a short ID cannot change its slot: add the new one, then remove " +
-			"the old one with --to"}
-	// undecidedFlag is offered as a choice, but never advised.
-	undecidedFlag = sheet.Flag{Name: FlagSimilar}
-)
-
-const mixedSimilarNote = "some similar rows seem to be events that have moved, and others may be new events, but one " +
-	"choice applies to the whole file: if they are not all the same kind, import the moved events from a separate file first"
-
-// resemblance says how a row is similar to an event.
-type resemblance uint8
-
-const (
-	moved       resemblance = iota // it has the event's title, so --similar add would put that show on sale twice
-	retitled                       // it may be another show, whose seats --similar update would give to the event's customers
-	unmatchable                    // --similar update cannot match it, and leaves it as a problem
-	resemblances
-)
-
-// similarRows describes all rows that are similar to events, because --similar applies to the whole file.
-type similarRows struct {
-	has    [resemblances]bool
-	groups []*Group
-}
-
-func (s *similarRows) isMixed() bool { return s.has[moved] && s.has[retitled] }
-
-// adviseSimilar enters a similar row, and advises the value of --similar that harms none of those rows.
-func (p *Problems) adviseSimilar(problem *sheet.Problem, kind resemblance) {
-	s := &p.similar
-	s.has[kind] = true
-	if group := p.groups[keyOf(problem)]; group != nil && !slices.Contains(s.groups, group) {
-		s.groups = append(s.groups, group)
-	}
-
-	for _, group := range s.groups {
-		switch {
-		case s.isMixed():
-			group.fix = &undecidedFlag
-		case s.has[moved]:
-			group.fix = &updateFlag
-		default:
-			group.fix = &addFlag
-		}
-	}
-}
-
 // Lines describes the problems to people. It omits those that are also in others, which may be nil.
 func (p *Problems) Lines(others *Problems) (lines []string) {
 	for _, problem := range p.Headers {

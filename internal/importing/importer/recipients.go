@@ -70,7 +70,7 @@ func (p *Plan) findStrangers(stored map[dems.UserID]*dems.Contact) ([]*listedGue
 		}
 
 		switch customer := row.Command.Customer; {
-		case stored[customer] == nil, row.Contact == (sheet.Contact{}), p.invalid[row.Index]:
+		case stored[customer] == nil, row.Cancelled, row.Contact == (sheet.Contact{}), p.invalid[row.Index]:
 		case isOtherPerson(row.Contact, stored[customer]):
 			strangers = append(strangers, &listedGuest{
 				customer: customer, stored: stored[customer], conflict: Differs,

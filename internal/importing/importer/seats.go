@@ -214,7 +214,6 @@ func (p *Plan) compareBooking(step *Step) {
 	// The row may describe only the seats outside orders. It may also include the seats of orders that the file does
 	// not mention.
 	step.Unchanged = agrees(command.Party, lots, isInOrder) || agrees(command.Party, lots, isOfOtherRows)
-	step.Unchanged = step.Unchanged || p.keepsSingleSeat(g, command.Party)
 	if !step.Unchanged {
 		step.Refusal = &dems.Error{Code: dems.AlreadyBooked, Detail: fmt.Sprintf(
 			"%s has %s, either already or from an earlier row, but this row specifies %s. An import never changes "+
@@ -222,41 +221,6 @@ func (p *Plan) compareBooking(step *Step) {
 				"orderID.",
 			g.customer, p.describeLots(g.event, lots), p.DescribeSeats(g.event, command.Party))}
 	}
-}
-
-// keepsSingleSeat reports whether g has the one seat that version 0.11.0 booked for row, because it did not read the
-// quantity. Importing that file again succeeds, and noteSingleSeats warns of the missing seats.
-func (p *Plan) keepsSingleSeat(g guest, row dems.Party) bool {
-	if row.Seats <= 1 || !p.reading.HasAmbiguousQuantity() {
-		return false
-	}
-	row.Seats = 1
-	return p.singleSeats[g] && agrees(row, p.seatsOf(g), func(l dems.Party) bool { return l.OrderID != "" })
-}
-
-// noteSingleSeats sets p.singleSeats, and warns of those guests.
-func (p *Plan) noteSingleSeats() error {
-	if !p.reading.HasAmbiguousQuantity() {
-		return nil
-	}
-
-	var short rowList
-	p.singleSeats = make(map[guest]bool)
-	for row, err := range p.reading.Rows() {
-		if err != nil {
-			return err
-		}
-		g := guest{p.eventOf(row), row.Command.Customer}
-		if lots := p.seatsOf(g); !row.Cancelled && row.Command.Seats > 1 && len(lots) == 1 && lots[0].Seats == 1 {
-			p.singleSeats[g] = true
-			short.add(row.Location)
-		}
-	}
-	if short.count > 0 {
-		p.warn("some guests keep the one seat that they already have, although the file has more: %s; to give them all "+
-			"their seats, cancel their bookings, and import the file again", &short)
-	}
-	return nil
 }
 
 // agrees reports whether lots, except those for which isLeftOut is true, add up to the seats in row. A value that row

@@ -6,7 +6,6 @@ import (
 	"iter"
 
 	"dems"
-	"dems/internal/field"
 	"dems/internal/importing/sheet"
 )
 
@@ -60,11 +59,14 @@ type Counts struct {
 	Cancelled int `json:"cancelled"`         // the file says so
 	Invalid   int `json:"invalid"`           // left out for their problems
 	Unchosen  int `json:"unchosen,omitzero"` // left out by --only
+	Left      int `json:"left,omitzero"`     // left out because their guests have given up the seats
+	Removed   int `json:"removed,omitzero"`  // cancelled in the file, and now also in the cluster
 }
 
 // Total returns the number of rows.
 func (c *Counts) Total() int {
-	return c.Created + c.Updated + c.Booked + c.Other + c.Unchanged + c.Refused + c.Cancelled + c.Invalid + c.Unchosen
+	return c.Created + c.Updated + c.Booked + c.Other + c.Unchanged + c.Refused + c.Cancelled + c.Invalid + c.Unchosen +
+		c.Left + c.Removed
 }
 
 // Done counts rows that have succeeded.
@@ -234,54 +236,6 @@ func (w *wish) noEvent() *dems.Error {
 		Detail: fmt.Sprintf("No event on %s matches the row (%s); put its ID in an eventID column, or pass --set "+
 			"event=TYPE/ID.",
 			w.date, w)}
-}
-
-// putEvent completes the step of an event row. w is nil only if the row has an ID.
-func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
-	command, present := &step.Command, &step.Present
-	exists, named := present.Details != nil, w == nil || w.named
-
-	details, cleared := row.Details, row.Zeros
-	if !command.Event.ID.IsOwn() {
-		details.Date = dems.Date{}
-	}
-
-	// An end date that the times imply is stored where it can be, but it is no reason to change an event.
-	laterDay := row.LastDay.Compare(row.Details.Date) > 0
-	hasOther := exists && present.Details.EndDate.Valid() && present.Details.EndDate != row.LastDay
-	switch {
-	case laterDay && (hasOther || !exists):
-		details.EndDate = row.LastDay
-	case row.LastDay.Valid() && hasOther:
-		cleared = append(cleared, dems.ParamEndDate)
-	}
-
-	// Setting the same seating plan again would reset the event's capacity. The cluster adds the seating plan's
-	// categories to those of the row, so the same is done here, before the row is compared with the event.
-	if exists && details.Plan == present.Details.Plan {
-		details.Plan = ""
-	}
-	if l := p.layoutAfter(command.Event); l != nil && details.Categories != "" {
-		if all, fit := l.addCategories(details.Categories, nil); fit {
-			details.Categories = all
-		}
-	}
-	command.Patch = dems.NewPatch(details, cleared...)
-
-	if !exists {
-		step.Expected = dems.Created
-		if details.Plan == "" && !command.CapacityFollows {
-			command.Capacity = cmp.Or(command.Capacity, p.options.Capacity)
-		}
-		command.If.Absent = !named // somebody may take the ID meanwhile
-		return
-	}
-
-	after := command.Patch.Apply(*present.Details)
-	step.Expected, step.Unchanged = dems.Updated, !step.changesCapacity()
-	for parameter := range dems.ParameterSet(field.Parameters).All() {
-		step.Unchanged = step.Unchanged && after.Text(parameter) == present.Details.Text(parameter)
-	}
 }
 
 // foresee returns the error with which the cluster would reject step, or nil. Except in a dry run, it leaves all checks

@@ -48,10 +48,10 @@ func (p *Plan) bookedEventsByDate() map[dems.Date][]dems.EventKey {
 // cancelledGuest returns the guest of a cancelled row. No event is searched for such a row, so without an event ID it
 // stands for those that the other rows book on its date.
 func (p *Plan) cancelledGuest(row *sheet.Row, onDate map[dems.Date][]dems.EventKey) *newGuest {
-	g := &newGuest{listedGuest: listedGuest{Contact: row.CancelledGuest, customer: row.Command.Customer}}
+	g := &newGuest{listedGuest: listedGuest{Contact: row.Contact, customer: row.Command.Customer}}
 	switch event := row.Command.Event; {
 	case !event.ID.Valid():
-		for _, event := range onDate[row.CancelledDate] {
+		for _, event := range onDate[row.Details.Date] {
 			g.rows = append(g.rows, guestRow{event: event})
 		}
 	case p.canRead(event) || p.booked[event] != nil: // the row is not checked, and a bad key must not fail the import

@@ -23,14 +23,6 @@ type Contact struct {
 	KeepsID bool
 	// HasCustomerID says that the row specifies a customer of DEMS, and not just a number such as that of an attendee.
 	HasCustomerID bool
-	// Version11Name is the name that version 0.11.0 read from the row, such as a companion's. It is empty if a flag
-	// selects the names.
-	Version11Name string
-	// NameIsAdvisory says that the address identifies the guest, and that version 0.11.0 imported the row without a name.
-	// That succeeded whatever the name was, so a name that differs only causes a warning.
-	NameIsAdvisory bool
-	// AddressIsAdvisory says that version 0.11.0 did not read the address's column, so a conflict only causes a warning.
-	AddressIsAdvisory bool
 }
 
 // PlainName returns name as an import would store it.
@@ -73,11 +65,6 @@ func (p *rowParser) readContact() {
 	guest := &p.row.Contact
 	guest.KeepsID = !IsGenerated(p.row.Command.Customer) || p.row.Command.Customer.Name != p.person()
 	guest.HasCustomerID = p.hasCustomerID()
-	earlierName, _ := writtenName(p.version11Names, p.contactText)
-	if inName, found := splitMailbox(earlierName); likeAddress.MatchString(found) {
-		earlierName = inName
-	}
-	guest.Version11Name = PlainName(earlierName)
 	if guest.Name, err = contact.ParseName(PlainName(name)); err != nil {
 		p.failContact(nameAt, cause(err))
 	}
@@ -85,18 +72,10 @@ func (p *rowParser) readContact() {
 		return
 	}
 
-	guest.Address, err = contact.ParseAddress(address)
-	switch isAdvisory := p.isAdvisoryAddress(emailAt); {
-	case err == nil:
-		guest.AddressIsAdvisory = isAdvisory
-	case isAdvisory:
-		p.reading.note("some values in the column %s are not email addresses, and are not stored", Excerpt(p.heading(emailAt)))
-	default:
+	if guest.Address, err = contact.ParseAddress(address); err != nil {
 		p.failContact(emailAt, cause(err)+" Correct it, or empty the cell.")
 	}
 	guest.AddressIsInID = p.isPerson(emailAt) && !guest.KeepsID
-	isNewlyNamed := p.version11Names != nil && earlierName == "" && nameAt >= 0 && nameAt != emailAt
-	guest.NameIsAdvisory = guest.AddressIsInID && isNewlyNamed && p.mayPassOver(nameAt)
 }
 
 func isAddress(text string) bool {

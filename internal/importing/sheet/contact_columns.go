@@ -119,7 +119,6 @@ func (l *layout) findContactColumns(options *Options) {
 	if l.contacts.names == nil {
 		named = filter(named, func(i int) bool { return l.contacts.meaningOf(i) == "" })
 		l.contacts.names = l.findNames(named, owners)
-		l.version11Names = l.findVersion11Names(named)
 		l.askAboutNames(named)
 	}
 }

@@ -135,26 +135,6 @@ func (l *layout) columnMeaning(c column) int {
 	return -1
 }
 
-// findGuestID returns the column that has IDs of guests, or -1.
-func (l *layout) findGuestID() int {
-	found := -1
-	for i, name := range l.folded {
-		if l.meanings[i].standing == mapped {
-			continue
-		}
-
-		match := likeGuestID.FindStringSubmatch(name)
-		isKey := match != nil && (match[1] != "" || strings.Contains(l.cells[i].text, "#")) && 2*l.profiles[i].filled > l.rows
-		switch {
-		case l.meanings[i].column == colIgnored && l.profiles[i].mostly(isCustomerID):
-			return i
-		case isKey && (found < 0 || l.profiles[i].mostly(isNumber) && !l.profiles[found].mostly(isNumber)):
-			found = i
-		}
-	}
-	return found
-}
-
 // guestClues has the columns whose headings suggest a guest list.
 type guestClues struct {
 	names, firstNames, emails, answers, quantities []int
@@ -184,12 +164,8 @@ func (r *Reading) HasEventsWithPeople() bool {
 	return slices.ContainsFunc(r.layouts, func(l *layout) bool { return l.eventsHavePeople })
 }
 
-// isGuestList reports whether a table without a customer column lists people rather than events. A table that version
-// 0.11.0 could import as events stays one, unless a form has exported it; see warnOfGuestsAsEvents.
-func (l *layout) isGuestList() bool {
-	mayBeProgramme := l.given[colEventID] == "" && l.gives(colEventID, colDate, colStartTime) && l.findFormStart() < 0
-	return l.suggestsGuests(l.findGuestClues()) && (!mayBeProgramme || l.suggestsGuests(l.findVersion11Clues()))
-}
+// isGuestList reports whether a table without a customer column lists people rather than events.
+func (l *layout) isGuestList() bool { return l.suggestsGuests(l.findGuestClues()) }
 
 // suggestsGuests weighs clues against the rest of the table. Names or email addresses alone do not decide it, because a
 // programme with dates or capacities can have them too.
@@ -250,11 +226,6 @@ func (l *layout) hasCapacityHeading() bool {
 	return at >= 0 && !l.mayBeQuantity(at)
 }
 
-// HasAmbiguousQuantity reports whether the seats come from a column such as Nombre, which version 0.11.0 took for names.
-func (r *Reading) HasAmbiguousQuantity() bool {
-	return slices.ContainsFunc(r.layouts, (*layout).hasAmbiguousQuantity)
-}
-
 func (l *layout) hasAmbiguousQuantity() bool {
 	at := l.index[colSeats]
 	return at >= 0 && l.meanings[at].standing != mapped && l.says(at, likeNumber)
@@ -296,87 +267,6 @@ func (l *layout) hasOnlyEventDetails() bool {
 // mayBeQuantity reports whether a column, such as Seats, is the capacity in a programme and the quantity in a guest list.
 func (l *layout) mayBeQuantity(index int) bool {
 	return l.meanings[index].column == colCapacity && !strings.Contains(l.folded[index], "capac")
-}
-
-// findCustomers chooses the column that identifies the guests, or adds a problem with the flag that would. It prefers a
-// guest ID, and then the order ID. It returns false if there is neither, so that IDs must be generated.
-func (l *layout) findCustomers() (found bool) {
-	at := l.findGuestID()
-	if at < 0 {
-		at = l.columnMeaning(colOrder)
-	}
-	if at < 0 && l.given[colEventID] != "" {
-		at = l.findPlainID()
-		l.plainID = at
-	}
-
-	switch {
-	case at >= 0 && l.given[colEventID] != "":
-		l.meanings[at] = heading{column: colCustomer, standing: fixed}
-		l.note("the customers are the IDs in the column %s", Excerpt(l.heading(at)))
-	case at >= 0:
-		fix := l.suggest(at, colCustomer)
-		l.refuse(fix, "the column customerID is missing, but the column %s (%s) shows that these are bookings: "+
-			"pass %s; if they are events, pass %s", Excerpt(l.heading(at)), l.profiles[at].examples(), fix, l.flag(at, colIgnored, ""))
-	}
-	return at >= 0
-}
-
-// findPlainID returns a column with a heading such as ID that can tell guests apart, or -1. Forms number their responses
-// in the first column, so every file has the same values there. Framaforms gives all visitors the UID 0.
-func (l *layout) findPlainID() int {
-	at := l.findID(likeID)
-	if at <= 0 || slices.Equal(l.profiles[at].samples, []string{"0"}) {
-		return -1
-	}
-	return at
-}
-
-// askForPeople adds the problems of a guest list without IDs, with the flags that would generate them.
-func (l *layout) askForPeople() {
-	people := l.identifying
-	if len(people) == 0 { // a user name is neither a name nor an address, but it tells guests apart
-		people = l.personColumns(func(h personHeading) bool { return h.part == partEmail && h.owner != ownerOther })
-		people = filter(people, func(i int) bool { return !l.profiles[i].mostly(IsAnonymous) })
-	}
-	if len(people) == 0 {
-		l.refuse(nil, "the column customerID is missing: add one, or select it with --column "+
-			"'HEADING=customerID'; if the file is not a guest list but describes events, use the headings "+
-			"eventID, capacity and ticketTypes")
-	}
-
-	for _, i := range people {
-		// The text has no flag, because an earlier import may have used other columns; see People.
-		l.refuse(l.personFlag(i), "the column customerID is missing, and these guests have no IDs; DEMS can "+
-			"generate IDs from a column such as %s", Excerpt(l.heading(i)))
-	}
-}
-
-// warnOfSharedIDs notes IDs that are generated from a name alone, or from half of it, although the file has more.
-func (l *layout) warnOfSharedIDs() {
-	unused := filter(l.identifying, func(i int) bool { return !l.isPerson(i) })
-	usesAddress := slices.ContainsFunc(l.contacts.emails, l.isPerson)
-	if l.index[colPerson] >= 0 && !l.has(colCustomer) && !usesAddress && len(unused) > 0 {
-		l.note("the IDs do not depend on the column %s, so namesakes get the same ID, even in different files; for a new "+
-			"list, also pass %s", Excerpt(l.heading(unused[0])), l.personFlag(unused[0]))
-	}
-}
-
-func (l *layout) personFlag(index int) *Flag {
-	return l.flag(index, colPerson, "identifies guests by this column, and uses a hash of it as the customer ID")
-}
-
-// adviseAgainstNames sets l.insteadOfNames if the customer column has names or email addresses instead of IDs.
-func (l *layout) adviseAgainstNames() {
-	isID := func(text string) bool { return !strings.ContainsAny(strings.TrimPrefix(text, "user "), "@ ") }
-
-	switch at := l.index[colCustomer]; {
-	case at < 0 || l.profiles[at].filled == 0 || l.profiles[at].mostly(isID):
-	case l.meanings[at].standing != mapped && l.findGuestID() >= 0 && l.findGuestID() != at:
-		l.insteadOfNames = l.suggest(l.findGuestID(), colCustomer)
-	default:
-		l.insteadOfNames = l.personFlag(at)
-	}
 }
 
 // checkUnread adds a problem for each unread column of bookings that may say who is not coming, or who brings others.

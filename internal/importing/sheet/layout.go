@@ -43,8 +43,6 @@ type layout struct {
 	exportedNames int
 	// eventsHavePeople says that the table is read as events, although it has names or addresses.
 	eventsHavePeople bool
-	// version11Names is contacts.names as version 0.11.0 found it. It is nil unless the headings decide the names.
-	version11Names [][]int
 
 	hinted [columnCount]when.Order // the date order in the heading, as in "Date (dd/mm/yyyy)"
 	inUTC  [columnCount]bool       // the heading says so

@@ -63,6 +63,8 @@ type Flag struct {
 	// StandIn replaces Value in the dry run that tests the advice, if Value has a placeholder that only the user
 	// can fill in.
 	StandIn string `json:"-"`
+	// With is another flag that belongs to the same answer, or nil. It may have a With of its own.
+	With *Flag `json:"with,omitzero"`
 }
 
 // The names of the flags.

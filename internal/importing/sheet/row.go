@@ -41,12 +41,11 @@ type Row struct {
 	// another row of the same guest, has ticket types, which need an order.
 	LacksOrder bool
 
-	// Cancelled says that the row is not wanted, or is a hold that has expired. It has no values but the
-	// Command and the next two fields of a booking whose status says no, as far as they can be read.
+	// Cancelled says that the row is not wanted, or is a hold that has expired. It has no Problems, and has other values
+	// only if IsWithdrawn is true, as far as they can be read.
 	Cancelled bool
-	// CancelledGuest and CancelledDate replace Contact and Details.Date, so that they are never imported.
-	CancelledGuest Contact
-	CancelledDate  dems.Date
+	// IsWithdrawn says that a cell of a table calls the booking or the event off, as "Refunded" and "Draft" do.
+	IsWithdrawn bool
 	// Unchosen says that --only leaves the row out. Cancelled is true of it, too.
 	Unchosen bool
 	// Problems has one for each cell that cannot be read. With any, the values are incomplete.
@@ -90,14 +89,12 @@ func (r *Reading) parse(record *record, row *Row) {
 		problem.Location, p.row.Problems = p.row.Location, []*Problem{problem}
 		return
 	}
-	if unmet := p.unmetChoice(); unmet >= 0 || p.isCancelled() {
-		if p.hasBookings() && (unmet < 0 || p.meanings[unmet].column == colStatus) {
-			p.readBooking()
-		}
-		*row = Row{
-			Location: row.Location, Command: row.Command, LacksOrder: row.LacksOrder, Cancelled: true, Unchosen: unmet >= 0,
-			CancelledGuest: row.Contact, CancelledDate: row.Details.Date,
-		}
+
+	unmet := p.unmetChoice()
+	row.Unchosen = unmet >= 0
+	row.IsWithdrawn = p.isWithdrawn(unmet)
+	row.Cancelled = row.Unchosen || row.IsWithdrawn
+	if row.Unchosen && !row.IsWithdrawn {
 		return
 	}
 
@@ -107,6 +104,26 @@ func (r *Reading) parse(record *record, row *Row) {
 	} else {
 		p.readEvent()
 	}
+	if row.Cancelled {
+		row.Problems = nil
+	}
+}
+
+// isWithdrawn reports whether a cell calls the row off. unmet is the result of unmetChoice.
+func (p *rowParser) isWithdrawn(unmet int) bool {
+	if unmet < 0 {
+		return p.isCancelled()
+	}
+
+	// A row that another column rules out, such as the day, may be meant for another event.
+	for index, values := range p.chosen {
+		text := p.cellAt(index)
+		isStatus := p.meanings[index].column == colStatus || !isBoolean(text)
+		if !slices.Contains(values, plainValue(text)) && !(isStatus && judge(valueOf(text)) == unwanted) {
+			return false
+		}
+	}
+	return true
 }
 
 // Blame returns a problem with value in the row at. name is the meaning of the column, as in --column. The problem

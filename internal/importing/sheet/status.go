@@ -112,18 +112,16 @@ func isObjection(word string) bool {
 
 // statusColumn is a column that says whether rows are wanted. A table may have that of an order beside that of a ticket.
 type statusColumn struct {
-	index      int
-	verdicts   map[string]verdict // of its first values
-	fix        *Flag
-	cause      string
-	isAdvisory bool // an unclear status only causes a note; see isAdvisoryAnswer
+	index    int
+	verdicts map[string]verdict // of its first values
+	fix      *Flag
+	cause    string
 }
 
 // newStatusColumn classifies the sample values of the column at index, and prepares the message and the flag for rows
 // whose status is unclear.
 func (l *layout) newStatusColumn(index int) statusColumn {
 	s, values := statusColumn{index: index, verdicts: make(map[string]verdict)}, &l.profiles[index]
-	s.isAdvisory = l.isAdvisoryAnswer(index)
 
 	var agreeing []string
 	isStatus, isQuestion := false, !strings.Contains(l.folded[index], "stat") && l.hasBookings()
@@ -200,9 +198,6 @@ func (p *rowParser) saysNo(s *statusColumn) bool {
 
 	switch {
 	case said == wanted || said == unwanted:
-	case s.isAdvisory:
-		p.reading.note("guests get seats even if their answer in the column %s is unclear; to choose rows, pass --only '%s=…'",
-			Excerpt(p.heading(s.index)), p.key(s.index))
 	case p.hasBookings() || mayCancel(text):
 		p.row.Problems = append(p.row.Problems,
 			&Problem{Location: p.row.Location, Column: p.heading(s.index), Value: text, Cause: s.cause, Fix: s.fix})

@@ -133,6 +133,9 @@ when uncompressed.`,
 		"what to do with a new row that has the name and address of an account: use (book it for the account) or "+
 			"ignore (do not look for accounts, or warn of them)")
 	addEncodingFlag(flags)
+	flags.String(importer.FlagCancelled, "",
+		"what to do with a booking or an event whose row is now cancelled: cancel (it in DEMS, too) or keep")
+	flags.Bool(importer.FlagRebook, false, "also book the guests who have given up their seats at the event")
 	flags.StringVar(&job.rejects, "rejects", "",
 		"write the rows that were not imported to this `file`, with the reasons; - means standard output")
 	flags.StringVar(&job.sheet, "sheet", "",

@@ -47,10 +47,6 @@ func (j *importJob) explain(p *cli.Program, ctx context.Context) error {
 		}
 	}
 
-	if advice.Namesakes != "" {
-		lines = append(lines, "", "With these flags, "+advice.Namesakes+".", "")
-	}
-
 	outcome := "To import the file with these flags, run:"
 	switch {
 	case advice.NeedsConfirmation:

@@ -29,6 +29,7 @@ var (
 
 	switches = []string{
 		sheet.FlagAddTypes, sheet.FlagShorten, sheet.FlagTwoYears, sheet.FlagContacts, importer.FlagSkipInvalid, importer.FlagOverLimit,
+		importer.FlagRebook,
 	}
 )
 

@@ -45,7 +45,7 @@ func newNonce() string { return rand.Text()[:26] }
 var laterParameters = []string{
 	sheet.FlagEncoding,
 	sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest, sheet.FlagZones, sheet.FlagTwoYears, importer.FlagOverLimit,
-	sheet.FlagContacts, importer.FlagContactChanges, importer.FlagAccounts,
+	sheet.FlagContacts, importer.FlagContactChanges, importer.FlagAccounts, importer.FlagCancelled, importer.FlagRebook,
 }
 
 // inputDigest returns the digest of user, the options in query, and file. It excludes the parameter plan, which only
