@@ -40,6 +40,7 @@ type Spreadsheet struct {
 	TwoYears bool     // dates without a year start in Year and continue into the next year
 	Earliest *int     // start times without AM or PM before this hour are read as PM; 0 for a 24-hour clock
 	Zones    string   // "keep" or "convert": what to do with times that aren't in the city's time zone
+	Doubtful string   // "skip" or "import": what to do with an event that may be cancelled, private or unpublished
 
 	Contacts       bool   // also stores the guests' names and email addresses
 	ContactChanges string // "apply" or "keep": what to do with a contact that needs confirmation
@@ -64,6 +65,7 @@ func (s *Spreadsheet) query() url.Values {
 	set("date-order", s.DateOrder, s.DateOrder != "")
 	set("year", strconv.Itoa(s.Year), s.Year != 0)
 	set("two-years", "true", s.TwoYears)
+	set("doubtful", s.Doubtful, s.Doubtful != "")
 	set("zones", s.Zones, s.Zones != "")
 	if s.Earliest != nil {
 		query.Set("earliest", strconv.Itoa(*s.Earliest))

@@ -230,7 +230,7 @@ func (p *Plan) hopelessColumns() (flags []sheet.Flag) {
 
 		failures[*first.Without] += group.Count
 		count := failures[*first.Without]
-		if count > fewRows && 100*count > first.Tolerance*p.file.Rows {
+		if count > fewRows && 2*count > p.file.Rows {
 			flags = append(flags, *first.Without)
 		}
 	}

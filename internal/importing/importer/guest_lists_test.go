@@ -292,7 +292,7 @@ func TestRowIsNotBookedForAnotherPerson(t *testing.T) {
 		},
 		{
 			name: "she has registered him", earlier: ann, flags: []string{byAddress},
-			list: "Name,Email,Attendee name\nAnn Lee,a@example.org,Bob Lee\n",
+			list: "Name,Email,Attendee name\nAnn Lee,a@example.org,Bob Lee\n", laterFlags: []string{"column=Attendee name=guestName"},
 		},
 		{
 			name: "the column of names could not be passed over", earlier: ann, flags: []string{byAddress},
@@ -309,6 +309,7 @@ func TestRowIsNotBookedForAnotherPerson(t *testing.T) {
 		{
 			name: "the contact has no name", earlier: "Customer,Email\n1,a@example.org\n",
 			list: "Customer,Name,Email,Work email\n1,Bob Day,,b@example.org\n2,Cy Fox,c@example.org,\n",
+			laterFlags: []string{"column=Email=email", "column=Work email=email"},
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -321,21 +322,6 @@ func TestRowIsNotBookedForAnotherPerson(t *testing.T) {
 				t.Errorf("got the problems %q and the notes %q, want a problem in row 2", problems, plan.Notes())
 			}
 		})
-	}
-}
-
-// Version 0.11.0 has read only the column Email.
-func TestAddressInASecondColumnOnlyWarns(t *testing.T) {
-	const list = "Customer,Name,Email,Work email\n1,Ann Lee,,a@example.org\n2,Bo Li,b@example.org,\n"
-	m := newChessClub(t)
-	m.bookEarlier(earlierGuest{"TORC:1", "Ann Lee", ""})
-
-	if plan := m.plan(list, forChess, "contacts"); plan.Blocked() || !hasNote(plan, "row 2") {
-		t.Errorf("got the problems %q and the notes %q, want a warning of row 2", plan.Problems.Lines(nil), plan.Notes())
-	}
-	m.follow(list, forChess, "contact-changes=apply")
-	if got := m.chessGuests()[0]; got != "Ann Lee|a@example.org" {
-		t.Errorf("got %q, want her address after the confirmation", got)
 	}
 }
 
@@ -381,13 +367,27 @@ func TestUnclearNamesAreNotDroppedSilently(t *testing.T) {
 		{name: "an unknown heading", list: "Qui?,Courriel\nZoë Côté,z@example.org\n", wantFlag: "Qui?=guestName", wantBlocked: true},
 		{name: "somebody's name", list: "Child's name,Email\nAnn,a@example.org\n", wantFlag: "s name=guestName"},
 		{name: "half a name", list: "Prénom,Famille,Courriel\nZoë,Côté,z@example.org\n", wantFlag: "Famille=guestName"},
-		{name: "two names", list: "Name,Guest name,Email\nAnn,Bob,a@example.org\n", wantFlag: "Guest name=guestName"},
-		{name: "a child", list: "Name (parent),Email,Child's name\nAnn,a@example.org,Bob\n", wantFlag: "s name=guestName"},
-		{name: "two addresses", list: "Name,Email,Your email\nAnn,a@example.org,b@example.org\n", wantFlag: "Your email=email"},
 	} {
 		plan := newChessClub(t).follow(test.list, forChess)
 		if plan.Blocked() != test.wantBlocked || !hasNote(plan, test.wantFlag) {
 			t.Errorf("%s: got the problems %q and the notes %q, want %+v", test.name, plan.Problems.Lines(nil), plan.Notes(), test)
+		}
+	}
+}
+
+func TestCompetingColumnsBlockUntilOneIsChosen(t *testing.T) {
+	for list, wantAnswer := range map[string]string{
+		"Customer,Name,Guest name,Email\n1,Ann,Bob,a@example.org\n":            "Guest name=guestName",
+		"Customer,Name (parent),Email,Child's name\n1,Ann,a@example.org,Bob\n": "Child's name=guestName",
+		"Customer,Name,Email,Your email\n1,Ann,a@example.org,b@example.org\n":  "Your email=email",
+	} {
+		m := newChessClub(t)
+		problems := m.plan(list, forChess, "contacts").Problems.Headers
+		if len(problems) != 1 || problems[0].Answers[1].Value != wantAnswer {
+			t.Errorf("%s: got %v, want a question with the answer %s", list, problems, wantAnswer)
+		}
+		if plan := m.plan(list, forChess, "contacts", "column="+wantAnswer); plan.Blocked() {
+			t.Errorf("%s: got the problems %q with the answer", list, plan.Problems.Lines(nil))
 		}
 	}
 }

@@ -36,7 +36,7 @@ type Options struct {
 // CheckFormat rejects the options that cannot change what a line of NDJSON does.
 func (o *Options) CheckFormat(format sheet.Format) error {
 	forCells := o.Type != "" || o.Capacity != 0 || o.DateOrder != "" || o.Year != 0 || o.Columns != nil || o.Shorten ||
-		o.Values != sheet.Values{} || o.Choices != nil || o.Earliest != nil || o.Zones != "" || o.TwoYears
+		o.Values != sheet.Values{} || o.Choices != nil || o.Earliest != nil || o.Zones != "" || o.Doubtful != "" || o.TwoYears
 	if format == sheet.NDJSON && (forCells || o.Similar != "" || o.IDs == OwnIDs) {
 		return errors.New("--type, --capacity and --date-order are for tables, as are --year, --column, " +
 			"--shorten, --set, --only, --two-years, --earliest, --zones, --similar and --ids; this file is " +
@@ -109,7 +109,7 @@ var Flags = []string{
 	sheet.FlagEncoding,
 	sheet.FlagType, sheet.FlagCapacity, sheet.FlagDateOrder, sheet.FlagYear, sheet.FlagColumn, sheet.FlagAddTypes,
 	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid, sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest,
-	sheet.FlagZones, sheet.FlagTwoYears, FlagOverLimit, sheet.FlagContacts, FlagContactChanges, FlagAccounts,
+	sheet.FlagZones, sheet.FlagDoubtful, sheet.FlagTwoYears, FlagOverLimit, sheet.FlagContacts, FlagContactChanges, FlagAccounts,
 	FlagCancelled, FlagRebook,
 }
 

@@ -9,8 +9,6 @@ type Table struct {
 	Rows     int      `json:"rows"` // below it
 	Bookings bool     `json:"bookings"`
 	Columns  []Column `json:"columns"`
-
-	Questions []Question `json:"questions,omitzero"`
 }
 
 // Column is a column that has a heading or a value.
@@ -29,7 +27,7 @@ const shownSamples, shownCharacters = 3, 100
 // Tables describes the tables that were read.
 func (r *Reading) Tables() (tables []Table) {
 	for _, l := range r.layouts {
-		t := Table{Sheet: l.sheet, Row: l.number, Rows: l.rows, Bookings: l.hasBookings(), Questions: l.questions}
+		t := Table{Sheet: l.sheet, Row: l.number, Rows: l.rows, Bookings: l.hasBookings()}
 		for i, c := range l.cells {
 			if filled(c) || l.profiles[i].filled > 0 {
 				t.Columns = append(t.Columns, l.describe(i))

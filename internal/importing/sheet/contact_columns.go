@@ -114,12 +114,16 @@ func (l *layout) findContactColumns(options *Options) {
 
 	if l.contacts.emails == nil {
 		l.contacts.emails = l.findEmails(open, owners)
-		l.askAboutEmails(open)
+		if options.Contacts {
+			l.askAboutEmails(open)
+		}
 	}
 	if l.contacts.names == nil {
 		named = filter(named, func(i int) bool { return l.contacts.meaningOf(i) == "" })
 		l.contacts.names = l.findNames(named, owners)
-		l.askAboutNames(named)
+		if options.Contacts {
+			l.askAboutNames(named)
+		}
 	}
 }
 

@@ -333,8 +333,8 @@ func TestTitlesOfLabelsAndValues(t *testing.T) {
 		"Date:,4 March,Venue:,Hall,City:,Toronto\n\n" + door: booking,
 		"Event,TORM040331,Date,2031-03-04\nPrinted,2031-01-01\n" + door: booking +
 			"\nnote: ignoring the rows above the header in row 3",
-		"Event:,Price,Title:,Notes\nTORM040331,5,Day,": "seminar/TORM040331|Day" +
-			"\nnote: ignoring columns: \"Price\", \"Notes\"",
+		"Event:,Floor,Title:,Notes\nTORM040331,5,Day,": "seminar/TORM040331|Day" +
+			"\nnote: ignoring columns: \"Floor\", \"Notes\"",
 	} {
 		expect(t, text, reading([]byte(text), "", testOptions()), want)
 	}

@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -34,9 +35,14 @@ var (
 	likeQuestion  = regexp.MustCompile(`^howmany|you|rsvp$`)
 	likeAttending = regexp.MustCompile(`attend|rsvp|coming|going|status|confirm|answer|reply|komm|teiln|zusage|presen|particip|` +
 		`as?sist|repons|viendr`)
-	likeCondition = regexp.MustCompile(`^(?:is|has)?(?:paid|approved|accepted|confirmed|valid)$|status`)
-	likeCategory  = regexp.MustCompile(`^(?:ticket(?:type|class|title|name|tier)|product|produkt)$`)
-	likeBarcode   = regexp.MustCompile(`barcode|qrcode|^ticket(?:code|secret)$|^secret$`)
+	likeCondition  = regexp.MustCompile(`^(?:is|has)?(?:paid|approved|accepted|confirmed|valid)$|^(?:paye|valide|confirme)e?$|statu[st]`)
+	likeCancelling = regexp.MustCompile(`cancel|annul|refund|rembours|desist`)
+	likeCategory   = regexp.MustCompile(`^(?:ticket(?:type|class|title|name|tier)|product|produkt)$`)
+	likeBarcode    = regexp.MustCompile(`barcode|qrcode|^ticket(?:code|secret)$|^secret$`)
+
+	// likeDetail matches the headings under which no does not mean that a guest stays away.
+	likeDetail = regexp.MustCompile(`newsletter|infolettre|consent|optin|marketing|terms|photo|rgpd|gdpr|subscri|abonn|priv|` +
+		`veg[ae]|diet|regime|allerg|name|^nom(?:$|d)`)
 
 	// likeSubmitted matches the heading that follows the time at which somebody began to fill in a form.
 	likeSubmitted = regexp.MustCompile(`^(?:completiontime|heuredecompletion|(?:submit|stage)date)`)
@@ -74,7 +80,7 @@ func (l *layout) inBookings(index int) heading {
 	case isOpen && l.says(index, likeCompanions), isOpen && name == "guests" && l.headed("rsvpedon") >= 0: // Meetup
 		h = heading{column: colCompanions, standing: usual}
 	case isOpen && h.column == colIgnored && l.says(index, likeQuantity),
-		isOpen && l.says(index, likeNumber) && l.profiles[index].mostly(isNumber):
+		isOpen && l.says(index, likeNumber) && (l.profiles[index].mostly(isCount) || slices.ContainsFunc(l.profiles[index].samples, beginsWithCount)):
 		h = heading{column: colSeats, standing: usual}
 	case isOpen && h.column != colCustomer && l.people[index].part != noPart,
 		describesEvent, h.column == colCapacity, h.column == colDuration,
@@ -226,27 +232,83 @@ func (l *layout) hasCapacityHeading() bool {
 	return at >= 0 && !l.mayBeQuantity(at)
 }
 
-func (l *layout) hasAmbiguousQuantity() bool {
-	at := l.index[colSeats]
-	return at >= 0 && l.meanings[at].standing != mapped && l.says(at, likeNumber)
-}
-
 func isDateOrNumber(text string) bool { return !hasLetter(text) || isDate(text) }
 
-// warnOfGuestsAsEvents notes a table of events that may be a guest list, because events and their titles are public.
-func (l *layout) warnOfGuestsAsEvents() {
-	at := l.index[colTitle]
-	isOwnAddress := func(h personHeading) bool { return h == personHeading{part: partEmail} }
-	hasNamesAsTitles := at >= 0 && l.meanings[at].standing != mapped && l.people[at].part != noPart
+// likeOfGuests matches more headings that a guest list has beside the names.
+var likeOfGuests = regexp.MustCompile(`^(?:phone|tel|mobile|portable|diet|regime|allerg|dateofbirth|datedenaissance|birth)`)
 
-	switch looksLikeGuests := l.suggestsGuests(l.findGuestClues()); {
-	case hasNamesAsTitles && (looksLikeGuests || len(l.personColumns(isOwnAddress)) > 0):
-		l.note("each row becomes a public event, with the column %s as its title; if these are guests, specify their event "+
-			"with --set event=%s", Excerpt(l.heading(at)), eventBlank)
-	case looksLikeGuests:
-		l.note("each row is read as a public event, although the columns suggest a guest list; if these are guests, pass " +
-			"--column HEADING=person for their names and addresses")
+// askWhetherGuests asks about a table of events that may be a guest list, because events and their titles are public.
+func (l *layout) askWhetherGuests() {
+	title := l.index[colTitle]
+	if l.exported || l.given[colTitle] != "" || title >= 0 && l.meanings[title].standing == mapped {
+		return
 	}
+
+	people := l.personColumns(func(h personHeading) bool { return h.owner != ownerOther })
+	people = filter(people, func(i int) bool { return !l.profiles[i].mostly(isDateOrNumber) })
+	var addresses, names []int
+	for i := range l.meanings {
+		isUnheaded := !l.isRead(i) && l.people[i].part == noPart && !likeOtherPerson.MatchString(l.folded[i])
+		switch {
+		case (isUnheaded || slices.Contains(people, i)) && l.hasAddresses(i):
+			addresses = append(addresses, i)
+		case slices.Contains(people, i) && l.people[i].part != partEmail && l.people[i].owner != ownerContact:
+			names = append(names, i)
+		}
+	}
+	if !l.mayBeGuests(names, addresses) {
+		return
+	}
+
+	var asGuests, asEvents []Flag
+	for _, i := range slices.Concat(addresses[:min(len(addresses), 1)], names) {
+		asGuests = append(asGuests, *l.personFlag(i))
+	}
+	for _, i := range slices.Concat(addresses, names) {
+		asEvents = append(asEvents, *l.flag(i, colIgnored, ""))
+	}
+	why := "makes each row a public event, without its names and addresses"
+	if title >= 0 {
+		asEvents = []Flag{*l.flag(title, colTitle, "")}
+		why = fmt.Sprintf("makes each row a public event, with the column %s as its title", Excerpt(l.heading(title)))
+	}
+
+	l.ask([]Flag{together(asGuests, "reads each row as a guest, who is identified by these columns"), together(asEvents, why)},
+		"the column %s suggests a guest list, but the rows may also be events", Excerpt(l.heading(slices.Concat(names, addresses)[0])))
+}
+
+// mayBeGuests reports whether a table that is read as events may be about the people in the columns names and addresses.
+// A programme can have those of its organisers, but it has a title beside them, and more seats than a party.
+func (l *layout) mayBeGuests(names, addresses []int) bool {
+	const largestParty = 8
+
+	isParty := func(text string) bool {
+		_, err := parseCount(plainCount(text), 0, largestParty, false)
+		return err == nil
+	}
+	hasParties := !l.hasCapacityHeading() && slices.ContainsFunc(l.columnsLike(anyHeading), func(i int) bool {
+		counts := l.mayBeQuantity(i) || l.meanings[i].column == colIgnored && (l.says(i, likeNumber) || likeCount.MatchString(l.folded[i]))
+		known, _ := knownHeading(l.cells[i].text)
+		return (counts || known.column == colSeats) && l.profiles[i].mostly(isParty) && !slices.Equal(l.profiles[i].samples, []string{"0"})
+	})
+
+	title := l.index[colTitle]
+	if !slices.Contains(names, title) {
+		lacksTitle := title < 0 && !l.has(colEventID) && !l.hasCapacityHeading() && l.find(likeTitle, isPhrase, names...) < 0
+		return len(names) > 0 && lacksTitle || len(names)+len(addresses) > 0 && hasParties
+	}
+
+	// All events may have the address of one box office.
+	isShared := func(i int) bool {
+		return len(l.profiles[i].samples) == 1 && l.profiles[i].repeats && len(l.profiles[title].samples) > 1
+	}
+	isOwn := func(i int) bool { return !isShared(i) && l.people[i].owner != ownerContact }
+	hasDetails := slices.ContainsFunc(addresses, isOwn) || len(l.columnsLike(likeOfGuests)) > 0 || len(l.columnsLike(likeAnswer)) > 0
+	hasFullNames := l.profiles[title].mostly(isLikeFullName)
+	if l.hasCapacityHeading() {
+		return hasDetails && hasFullNames
+	}
+	return hasDetails || len(names) > 1 || hasParties && (hasFullNames || len(addresses) > 0)
 }
 
 // hasOnlyEventDetails reports whether every column with values can only describe an event. Seats and ticket types do
@@ -291,12 +353,19 @@ func (l *layout) checkUnread(options *Options) {
 		isAside := likeAside.MatchString(name) && !likeQuestion.MatchString(name) && !countsType &&
 			!(mayCount && likeCount.MatchString(name))
 
-		fix := l.flag(i, colIgnored, "leaves out the column, which has "+l.countValues(i))
+		cancels := likeCancelling.MatchString(name) && !strings.Contains(values.samples[0], "://") &&
+			slices.ContainsFunc(values.samples, func(text string) bool { return parsePrice(text, false) != free })
+
+		ignoring := l.flag(i, colIgnored, "leaves out the column, which has "+l.countValues(i))
+		fix := ignoring
 		switch {
+		case cancels && !l.exported && !l.has(colStatus) && !l.has(colCancelled):
+			l.ask([]Flag{*l.flag(i, colCancelled, "skips the rows with any value but no or 0 in this column"), *ignoring},
+				"the column %s may say who has cancelled", Excerpt(l.heading(i)))
+			continue
 		case ofEvents && l.given[colEventID] != "" && len(values.samples) > 1:
 			fix = nil
 		case l.exported, likeCategory.MatchString(name), isPartOfPlace(name) && l.meanings[i].column != colSeats,
-			name == "nombre" && l.has(colSeats), // version 0.11.0 has read the other quantity without asking
 			l.people[i].part != noPart && !mayCount, slices.Contains(l.personal, i) && !mayCount,
 			likeGuestID.MatchString(name) && !(mayCount && l.namesKindOfGuest(i)):
 			continue
@@ -321,6 +390,8 @@ func (l *layout) checkUnread(options *Options) {
 				"not include the guest: "+l.countValues(i))
 		case countsType, mayCount: // leaving the column out could leave guests without seats, so only the user may do that
 			fix = nil
+		case objects && (slices.ContainsFunc(values.samples, namesCancelling) || !hasAnswer && !likeDetail.MatchString(name)):
+			fix = nil // the column may be the only one that says who is not coming
 		case !objects && !counts && l.given[colEventID] == "":
 			continue
 		case values.mostly(isLikeFullName) && !slices.ContainsFunc(l.personal, func(i int) bool { return !l.hasAddresses(i) }):
@@ -335,9 +406,23 @@ func (l *layout) checkUnread(options *Options) {
 		} else {
 			meanings += ", " + colTicketType.String()
 		}
-		l.refuse(fix, "the column %s may say who is coming, or how many people: it has %s; say what it means with "+
+		var answers []Flag
+		switch {
+		case ofEvents:
+			for _, event := range values.samples[:min(len(values.samples), maxAnswers)] {
+				answers = append(answers, *l.choiceFlag(i, []string{event}, "books only the rows of this event"))
+			}
+		case counts || mayCount:
+			answers = []Flag{
+				*l.flag(i, colSeats, "books this many seats, including the guest's own"),
+				*l.flag(i, colCompanions, "books this many seats in addition to the guest's own"),
+			}
+		case objects:
+			answers = []Flag{*l.flag(i, colStatus, "books only the rows that say yes in this column")}
+		}
+		l.ask(append(answers, *ignoring), "the column %s may say who is coming, or how many people: it has %s; say what it means with "+
 			"--column '%s=status', %s or ignore, or choose rows with --only%s",
-			Excerpt(l.heading(i)), l.countValues(i), l.key(i), meanings, aboutCounts)
+			Excerpt(l.heading(i)), l.countValues(i), l.key(i), meanings, aboutCounts).Fix = fix
 	}
 }
 
@@ -349,8 +434,8 @@ func (l *layout) refuseStrayNames(index int, options *Options) {
 	if options.Contacts { // following that advice would store nameless guests
 		fix = nil
 	}
-	l.refuse(fix, "no heading says which column has the guests' names, but the column %s seems to: pass "+
-		"--column '%s=%s', or else %s", Excerpt(l.heading(index)), l.key(index), meaningName, ignoring)
+	l.ask(append(l.contactAnswers(meaningName, [][]int{{index}}), *ignoring), "no heading says which column has the guests' names, but the column %s seems to: pass "+
+		"--column '%s=%s', or else %s", Excerpt(l.heading(index)), l.key(index), meaningName, ignoring).Fix = fix
 }
 
 // warnOfIgnoredAnswers notes the columns that the user leaves out although they say who is not coming.
@@ -370,18 +455,21 @@ const addingColumns = "to add up several columns, read one as quantity and the o
 // leadingCount matches a value such as "2 (aged 5 and 7)".
 var leadingCount = regexp.MustCompile(`^[1-9]\d{0,2}(?:$|[\s(+,])`)
 
+func beginsWithCount(text string) bool {
+	return isFewPeople(text) || leadingCount.MatchString(text) && !isDate(text) && !isTime(text)
+}
+
 // mayCountPeople reports whether a column may have a number of guests. Under an unknown heading, any small numbers may.
 // That includes 1 in every row, and 1, 2, 3, so that a short list is not read differently from a long one.
 func (l *layout) mayCountPeople(index int) bool {
 	name, values := l.folded[index], &l.profiles[index]
 	isSomebody := func(text string) bool { return isFewPeople(text) && text != "0" }
-	beginsWithCount := func(text string) bool { return leadingCount.MatchString(text) && !isDate(text) && !isTime(text) }
 
 	switch {
 	case likeRowNumber.MatchString(name) && values.numbered == len(values.samples):
 		return false
 	case likeCount.MatchString(name), likeOthers.MatchString(name), likeTypeCount.MatchString(name):
-		return slices.ContainsFunc(values.samples, isSomebody) || slices.ContainsFunc(values.samples, beginsWithCount)
+		return slices.ContainsFunc(values.samples, func(text string) bool { return beginsWithCount(text) && text != "0" })
 	}
 	return values.mostly(isFewPeople) && slices.ContainsFunc(values.samples, isSomebody)
 }
@@ -396,6 +484,6 @@ func (l *layout) namesKindOfGuest(index int) bool {
 func namesCancelling(text string) bool { return mayCancel(text) && !isBoolean(text) }
 
 func isFewPeople(text string) bool {
-	_, err := parseCount(text, 0, dems.MaxSeats, false)
-	return err == nil || slices.Contains([]string{"one", "two", "three", "four", "five", "six"}, strings.ToLower(text))
+	_, err := parseCount(plainCount(text), 0, dems.MaxSeats, false)
+	return err == nil
 }

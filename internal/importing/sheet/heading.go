@@ -51,6 +51,7 @@ const (
 	colPlan        = colDetails + field.Plan
 	colBlocked     = colDetails + field.Blocked
 	colTicketTypes = colDetails + field.TicketTypes
+	colPaid        = colDetails + field.Paid
 	columnCount    = colDetails + field.Count
 
 	colIgnored = columnCount // a column that is not read
@@ -113,6 +114,7 @@ var usualNames = [columnCount]string{
 	colZone:     `event time zone, tz, utc offset`,
 	colMonth:    `mois, monat, mes, mese, maand`,
 	colYear:     `année, jahr, año, anno, jaar`,
+	colPaid:     `price, prix`, // findPrices knows many more
 
 	colTitle: `event name, event title, session title, session name, proposal title, talk title, summary, ` +
 		`titre, titel, título, titolo, nom, nombre, nome, naam, intitulé, objet, betreff, asunto, oggetto, onderwerp, ` +
@@ -124,18 +126,20 @@ var usualNames = [columnCount]string{
 		`beschreibung, descripción, descrizione, beschrijving, omschrijving`,
 	colStartTime: `event start time, event start, session start, start date & time, start date and time, ` +
 		`start date time, start (time), scheduled at, starts at, start at, starts, dtstart, time start, event time, ` +
-		`begin time, begin, times, hours, from, heure de début, heure début, heure, horaire, horaires, début, ` +
+		`begin time, begin, times, hours, from, du, à partir du, heure de début, heure début, heure, horaire, horaires, début, ` +
 		`beginnt um, uhrzeit, beginn, startzeit, zeit, anfang, von, hora de inicio, hora inicio, hora, horario, ` +
 		`inicio, comienzo, ora inizio, ora di inizio, ora, orario, inizio, begintijd, starttijd, aanvang, tijd`,
 	colEndTime: `event end time, event end, session end, end date & time, end date and time, end date time, ` +
-		`end, end (time), ends at, end at, ends, dtend, time end, finish time, finish, until, to, ` +
+		`end, end (time), ends at, end at, ends, dtend, time end, finish time, finish, until, to, till, through, au, jusqu'au, jusqu’au, jusqu'à, jusqu’à, ` +
 		`heure de fin, heure fin, fin, endet um, ende, endzeit, bis, hora de fin, hora fin, finalización, ` +
 		`ora fine, ora di fine, fine, eindtijd, einde`,
 	colDate: `event date, event start date, start (date), date start, begin date, date time, date/time, ` +
-		`date & time, date and time, dates, when, date de début, date début, datum, beginnt am, startdatum, ` +
+		`date & time, date and time, dates, when, from date, date from, first day, ` +
+		`premier jour, date de début, date début, datum, beginnt am, startdatum, ` +
 		`fecha, fecha de inicio, fecha inicio, fecha de comienzo, data, data inizio, data di inizio, begindatum, ` +
 		`termin, jour, tag, día, giorno, dag`,
-	colEndDate: `event end date, end (date), date end, last day, date de fin, date fin, endet am, enddatum, ` +
+	colEndDate: `event end date, end (date), date end, last day, to date, date to, dernier jour, ` +
+		`date de fin, date fin, endet am, enddatum, ` +
 		`fecha de fin, fecha fin, fecha de finalización, data fine, data di fine, einddatum`,
 }
 

@@ -21,6 +21,9 @@ type layout struct {
 	given      Values
 	chosen     map[int][]string // see findChosen
 	statuses   []statusColumn
+	gates      []gate // of a table of events, as are the next two
+	prices     []priceColumn
+	remarks    []int // see findRemarks
 	bookings   bool
 	placeParts []int // the columns that --column maps to place, in the order of those flags
 	// insteadOfNames is the advice for a column of customers that has names or email addresses, or nil.
@@ -36,7 +39,7 @@ type layout struct {
 	contacts    contactColumns  // empty without Options.Contacts
 	personal    []int           // the columns with names or addresses, even if they are not read
 	identifying []int           // the address and the whole name, from which a new list generates its IDs
-	questions   []Question      // empty without Options.Contacts
+	questions   []*Problem      // about the columns of contacts; empty without Options.Contacts
 	mapsEmails  bool            // a flag selects the columns of addresses
 	plainID     int             // the column, headed ID or the like, that findCustomers has settled for, or -1
 	// exportedNames is the column of names if DEMS has exported this guest list, and otherwise -1.
@@ -49,6 +52,7 @@ type layout struct {
 	unit   time.Duration           // that the heading of the duration names
 
 	ignoring [columnCount]*Flag // the flag that leaves each column out
+	isUnfit  [columnCount]bool  // the column is optional, and most of its values cannot be read
 }
 
 func newLayout(t *table, options *Options) *layout {
@@ -76,15 +80,20 @@ func newLayout(t *table, options *Options) *layout {
 	l.findPlaces(options)
 	l.findTicketTypes()
 	l.weighHeadings()
+	if !l.bookings {
+		l.findGates()
+		l.findPrices(options)
+	}
 
 	for c := range columnCount {
 		l.index[c] = -1
-		if !l.isOverruled(c, options) {
+		if !l.isOverruled(c, options) && !l.isCombined(c) {
 			l.index[c] = l.choose(c)
 		}
 		if l.index[c] >= 0 {
 			l.readHint(c)
 			l.ignoring[c] = l.flag(l.index[c], colIgnored, "leaves out a column that cannot be read")
+			l.isUnfit[c] = slices.Contains(optionalColumns, c) && !l.exported && !l.profiles[l.index[c]].fits(c)
 		}
 	}
 
@@ -109,7 +118,8 @@ func newLayout(t *table, options *Options) *layout {
 		l.warnOfIgnoredAnswers()
 	} else {
 		l.eventsHavePeople = l.hasPeople(l.findGuestClues())
-		l.warnOfGuestsAsEvents()
+		l.remarks = l.findRemarks(options)
+		l.askWhetherGuests()
 	}
 
 	l.personal = l.contacts.all()
@@ -120,10 +130,6 @@ func newLayout(t *table, options *Options) *layout {
 	l.warnOfSharedIDs()
 	if !options.Contacts {
 		l.contacts = contactColumns{}
-		l.questions = nil
-	}
-	for _, question := range l.questions {
-		l.note("%s", question.warning())
 	}
 	return l
 }
@@ -134,6 +140,11 @@ func (l *layout) note(format string, arguments ...any) { addNote(&l.notes, forma
 func (l *layout) isOverruled(c column, options *Options) bool {
 	namesEvent := slices.Contains([]column{colTitle, colVenue, colDate, colStartTime, colSlot, colCity}, c)
 	return l.given[c] != "" || c == colYear && options.Year != 0 || namesEvent && l.bookings && l.given[colEventID] != ""
+}
+
+// isCombined reports whether all columns with the meaning c are read together, so that l.index has none of them.
+func (l *layout) isCombined(c column) bool {
+	return !l.bookings && (c == colPaid || c == colCancelled || c == colActive)
 }
 
 // gives reports whether a heading or --set provides any of columns.
@@ -150,7 +161,7 @@ func (l *layout) hasBookings() bool { return l.bookings }
 // isRead reports whether the column at index is accounted for: it is read, or deliberately ignored.
 func (l *layout) isRead(index int) bool {
 	c := l.meanings[index].column
-	isOneOfSeveral := (c == colStatus || c == colCompanions) && l.index[c] >= 0
+	isOneOfSeveral := (c == colStatus || c == colCompanions) && l.index[c] >= 0 || l.isCombined(c) && l.given[c] == ""
 	isExplained := l.meanings[index].standing == mapped || l.chosen[index] != nil || l.folded[index] == foldName(causeHeading)
 	return isOneOfSeveral || isExplained || slices.Contains(l.index[:], index) || l.contacts.meaningOf(index) != ""
 }
@@ -190,6 +201,11 @@ func (l *layout) weighHeadings() {
 		}
 		if meaning.standing == mapped {
 			continue
+		}
+
+		if i+1 < len(l.folded) && name == "de" && l.folded[i+1] == "a" && l.meanings[i+1].standing != mapped && !bookings { // De, À
+			*meaning = heading{column: colStartTime, standing: usual}
+			l.meanings[i+1].column = colEndTime
 		}
 
 		onlyDates := values.mostly(isDate) && !slices.ContainsFunc(values.samples, isTime)
@@ -266,10 +282,12 @@ func (l *layout) choose(c column) int {
 func (l *layout) insists(index int) bool {
 	c := l.meanings[index].column
 	isBesidePlan := c == colBlocked && l.has(colPlan)
-	return l.exported || isBesidePlan || c == colCompanions || c == colSeats && l.meanings[index].rank == 0
+	isQuantity := c == colSeats && (l.meanings[index].rank == 0 || slices.ContainsFunc(l.profiles[index].samples, beginsWithCount))
+	return l.exported || isBesidePlan || c == colCompanions || c == colStatus && !l.bookings || isQuantity
 }
 
-// refuseDoubled names the columns that give the same value, and advises to keep one.
+// refuseDoubled names the columns that give the same value. It advises one only if the choice cannot change
+// seats or dates.
 func (l *layout) refuseDoubled(c column, candidates []int) {
 	kept := candidates[0]
 	if c == colVenue { // the room tells events apart, and the building does not
@@ -284,24 +302,36 @@ func (l *layout) refuseDoubled(c column, candidates []int) {
 		}
 
 		left, right := min(kept, other), max(kept, other)
-		if c == colSeats { // they may count different guests, so leaving one out is not advised
-			l.refuse(nil, "the columns %s (%s) and %s (%s) both give the %s: one has %s, the other %s; %s, as in %s, or leave one out with %s",
-				Excerpt(l.heading(left)), columnLetters(left), Excerpt(l.heading(right)), columnLetters(right), c,
-				l.profiles[left].examples(), l.profiles[right].examples(), addingColumns,
-				l.flag(other, colCompanions, ""), l.flag(other, colIgnored, ""))
-			continue
+		answers := []Flag{
+			*l.flag(other, colIgnored, fmt.Sprintf("takes the %s from %s", c, Excerpt(l.heading(kept)))),
+			*l.flag(kept, colIgnored, fmt.Sprintf("takes the %s from %s", c, Excerpt(l.heading(other)))),
+		}
+		way := "leave one out with " + answers[0].String()
+		if c == colSeats { // they may count different guests
+			answers = slices.Insert(answers, 0, *l.flag(other, colCompanions, "adds up the two columns"))
+			way = fmt.Sprintf("%s, as in %s, or %s", addingColumns, &answers[0], way)
 		}
 
-		fix := l.flag(other, colIgnored, fmt.Sprintf("takes the %s from %s", c, Excerpt(l.heading(kept))))
-		l.refuse(fix, "the columns %s (%s) and %s (%s) both give the %s: one has %s, the other %s; leave one out with %s",
+		problem := l.ask(answers, "the columns %s (%s) and %s (%s) both give the %s: one has %s, the other %s; %s",
 			Excerpt(l.heading(left)), columnLetters(left), Excerpt(l.heading(right)), columnLetters(right), c,
-			l.profiles[left].examples(), l.profiles[right].examples(), fix)
+			l.profiles[left].examples(), l.profiles[right].examples(), way)
+		if slices.Contains(textColumns, c) || slices.Equal(l.profiles[kept].samples, l.profiles[other].samples) {
+			problem.Fix = &answers[0]
+		}
 	}
 }
 
 func (l *layout) refuse(fix *Flag, format string, arguments ...any) {
 	location := Location{Sheet: l.sheet, Row: l.number}
 	l.problems = append(l.problems, &Problem{Location: location, Cause: fmt.Sprintf(format, arguments...), Fix: fix})
+}
+
+// ask adds a problem of the header that any of answers settles. None of them is advised.
+func (l *layout) ask(answers []Flag, format string, arguments ...any) *Problem {
+	l.refuse(nil, format, arguments...)
+	problem := l.problems[len(l.problems)-1]
+	problem.Answers = answers
+	return problem
 }
 
 // flag returns the --column flag that maps the column at index to c.

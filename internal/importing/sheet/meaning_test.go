@@ -164,7 +164,7 @@ func TestOnlyThoseWhoComeGetSeats(t *testing.T) {
 			"?--only 'Attendee Status=Attending'; TORC:2 1"},
 		{"customer,event,Kommt?\n1,a,ja\n2,a,nein", "", "header?--column 'Kommt?=status'"},
 		{"customer,event,Party of\n1,a,3", "", "header?--column 'Party of=quantity'"},
-		{"customer,event,Notes\n1,a,refunded by phone\n2,a,aisle\n3,a,late", "", "header?--column 'Notes=ignore'"},
+		{"customer,event,Notes\n1,a,refunded by phone\n2,a,aisle\n3,a,late", "", "header?"},
 		{"customer,Attending,Attending dinner\n1,yes,no", event, "header?--column 'Attending dinner=ignore'"},
 		{"customer,Newsletter,Approved\n1,false,true\n2,true,false", event,
 			"header?--column 'Newsletter=ignore'; header?--column 'Approved=status'"},

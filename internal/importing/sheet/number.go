@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -43,6 +44,39 @@ func SpellCapacity(seats uint32, follows bool) string {
 
 // ParseCapacity parses a number of seats as a cell may have it.
 func ParseCapacity(text string) (uint32, error) { return parseCount(text, 1, dems.MaxCapacity, false) }
+
+var (
+	countWithUnit = regexp.MustCompile(`(?i)^(.+?)\p{Zs}*(?:p|pers|personnes?|personne\(s\)|persons?|people|ppl|pax|pl|places?|seats?|tickets?|billets?)\.?$`)
+	numberWords   = [...][]string{
+		strings.Fields("zero one two three four five six seven eight nine ten"),
+		strings.Fields("zéro un deux trois quatre cinq six sept huit neuf dix"),
+		{"aucun", "une"},
+	}
+)
+
+// plainCount returns "3" for "3 pers." and for "three". It returns any other text as it is.
+func plainCount(text string) string {
+	if !hasLetter(text) {
+		return text
+	}
+
+	count := text
+	if match := countWithUnit.FindStringSubmatch(text); match != nil {
+		count = match[1]
+	}
+	for _, words := range numberWords {
+		if number := slices.Index(words, strings.ToLower(count)); number >= 0 {
+			return strconv.Itoa(number)
+		}
+	}
+	if hasLetter(count) {
+		return text
+	}
+	return count
+}
+
+// isCount reports whether text is a number of people or seats.
+func isCount(text string) bool { return isNumber(plainCount(text)) }
 
 // parseCount parses a whole number from least to most. 1.200 is read only where the comma is the
 // decimal sign: elsewhere 1.000 may be one or a thousand.

@@ -43,6 +43,7 @@ type Options struct {
 	// Earliest is the time before which a start without AM or PM is twelve hours later. It may be nil.
 	Earliest *time.Duration
 	Zones    string // "keep" or "convert" times that are not in the city's time zone
+	Doubtful string // "skip" or "import" events that may be cancelled, private or unpublished
 	Columns  Mappings
 	Values   Values   // from --set; they override the file in all rows
 	Choices  []Choice // from --only
@@ -81,11 +82,15 @@ const (
 	FlagOnly      = "only"
 	FlagEarliest  = "earliest"
 	FlagZones     = "zones"
+	FlagDoubtful  = "doubtful"
 	FlagContacts  = "contacts"
 )
 
 // The values of --zones.
 const keepZones, convertZones = "keep", "convert"
+
+// The values of --doubtful.
+const skipDoubtful, importDoubtful = "skip", "import"
 
 // Repeatable has the flags that may be given several times.
 var Repeatable = []string{FlagColumn, FlagSet, FlagOnly}
@@ -127,6 +132,11 @@ func (o *Options) Set(flag Flag) (err error) {
 		o.Zones = strings.ToLower(flag.Value)
 		if o.Zones != keepZones && o.Zones != convertZones {
 			err = errors.New("use keep or convert")
+		}
+	case FlagDoubtful:
+		o.Doubtful = strings.ToLower(flag.Value)
+		if o.Doubtful != skipDoubtful && o.Doubtful != importDoubtful {
+			err = errors.New("use skip or import")
 		}
 	case FlagColumn:
 		err = o.addMapping(flag.Value)

@@ -78,6 +78,7 @@ func (l *layout) placeQuestions() (questions []*Problem) {
 		}
 		fix := l.suggest(found[0], colPlace)
 		questions = append(questions, &Problem{Location: Location{Sheet: l.sheet, Row: l.number}, Fix: fix,
+			Answers: []Flag{*fix, *l.flag(found[0], colIgnored, "books the best available seats instead")},
 			Cause: "the event has numbered seats, and the column " + Excerpt(l.heading(found[0])) + " may contain their numbers: " +
 				"pass " +
 				fix.String() + ", or " + l.flag(found[0], colIgnored, "").String() + " for the best available seats"})

@@ -36,10 +36,9 @@ type Problem struct {
 	Fix *Flag `json:"-"`
 	// Answers are all flags of which any one would settle it. They may be omitted if Fix is the only one.
 	Answers []Flag `json:"-"`
-	// Without is the flag that ignores the column, or nil. It is advised if more than Tolerance percent of the rows
-	// have such problems.
-	Without   *Flag `json:"-"`
-	Tolerance int   `json:"-"`
+	// Without is the flag that ignores the column, or nil. It is advised if most rows have such problems, so it is set
+	// only for columns that decide neither seats, dates nor prices.
+	Without *Flag `json:"-"`
 }
 
 func (p *Problem) Error() string {

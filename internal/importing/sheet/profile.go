@@ -77,7 +77,9 @@ func (p *profile) fits(c column) bool {
 		return p.mostly(func(text string) bool { return isTime(text) || isDate(text) })
 	case colCategories: // calendars have keywords under this heading
 		return slices.ContainsFunc(p.samples, likeQuota.MatchString)
-	case colCapacity, colSeats, colTicket, colYear:
+	case colCapacity, colSeats:
+		return p.mostly(isCount)
+	case colTicket, colYear:
 		return p.mostly(isNumber)
 	case colPlan:
 		return p.mostly(isPlanID)

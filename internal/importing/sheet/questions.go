@@ -8,65 +8,75 @@ import (
 	"unicode"
 )
 
-// Question asks which columns have the guests' names or addresses. It arises if several compete, or if none was found
-// although some may have them. It does not stop an import, and any flag for its meaning settles it.
-type Question struct {
-	Meaning string   `json:"meaning"` // guestName or email
-	Answers []Answer `json:"answers"`
-}
-
-// Answer is one way to read the names or the addresses.
-type Answer struct {
-	Keys   []string `json:"keys"`          // of its columns, in the order in which their values are joined
-	IsUsed bool     `json:"used,omitzero"` // it applies until the question is answered
-}
-
 // maxAnswers keeps a question short. Any other column can still be selected with a flag.
 const maxAnswers = 6
 
-// ask adds a question, unless there are no rivals. used may be nil.
-func (l *layout) ask(meaning string, used []int, rivals [][]int) {
+var contactNouns = map[string]string{meaningName: "names", meaningEmail: "addresses"}
+
+// contactAnswers returns an answer for each of choices. A choice has the columns of one name, or one of addresses.
+func (l *layout) contactAnswers(meaning string, choices [][]int) (answers []Flag) {
+	for _, columns := range choices[:min(len(choices), maxAnswers)] {
+		var flags []Flag
+		var headings []string
+		for _, i := range columns {
+			flags = append(flags, Flag{Name: FlagColumn, Value: l.describeAs(i, meaning).Key + "=" + meaning})
+			headings = append(headings, Excerpt(l.heading(i)))
+		}
+		why := fmt.Sprintf("stores the guests' %s from %s", contactNouns[meaning], strings.Join(headings, " and "))
+		answers = append(answers, together(flags, why))
+	}
+	return answers
+}
+
+// together returns flags, which must not be empty, as one answer.
+func together(flags []Flag, why string) Flag {
+	for i := range flags {
+		flags[i].Why = ""
+		if i > 0 {
+			flags[i-1].With = &flags[i]
+		}
+	}
+	flags[0].Why = why
+	return flags[0]
+}
+
+// askAboutContacts adds a question if the columns in used have rivals. It quotes no values, because errors end up in logs.
+func (l *layout) askAboutContacts(meaning string, used []int, rivals [][]int) {
 	if len(rivals) == 0 {
 		return
 	}
 
-	question := Question{Meaning: meaning}
-	for i, columns := range slices.Concat([][]int{used}, rivals) {
-		answer := Answer{IsUsed: i == 0}
-		for _, index := range columns {
-			answer.Keys = append(answer.Keys, l.describeAs(index, meaning).Key)
-		}
-		if len(columns) > 0 && len(question.Answers) < maxAnswers {
-			question.Answers = append(question.Answers, answer)
-		}
+	answers := l.contactAnswers(meaning, slices.Concat([][]int{used}, rivals))
+	question := &Problem{Location: Location{Sheet: l.sheet, Row: l.number}, Answers: answers}
+	question.Cause = fmt.Sprintf("the columns %s and %s may both have the guests' %s",
+		Excerpt(l.heading(used[0])), Excerpt(l.heading(rivals[0][0])), contactNouns[meaning])
+
+	// A wrong address would send tickets to somebody else. But beside the guest's own, that of a "guest" is her companion's.
+	if meaning == meaningName || len(rivals) == 1 && l.people[rivals[0][0]].owner == ownerGuest {
+		question.Fix = &answers[0]
 	}
 	l.questions = append(l.questions, question)
 }
 
-// warning words the question for somebody who cannot be asked. It quotes no values, because notes end up in logs.
-func (q Question) warning() string {
-	things := "names"
-	if q.Meaning == meaningEmail {
-		things = "addresses"
-	}
-
-	state := fmt.Sprintf("the guests' %s are not stored, because it is unclear which column has them", things)
+// noteStrayNames says how to store the names that no heading announces. first has the first names, if they are stored.
+func (l *layout) noteStrayNames(first []int) {
 	var choices []string
-	for _, answer := range q.Answers {
-		if answer.IsUsed {
-			state = fmt.Sprintf("the guests' %s are read from %s, but other columns may have them",
-				things, Excerpt(strings.Join(answer.Keys, " + ")))
-			continue
+	for _, answer := range l.contactAnswers(meaningName, l.strayNames(first)) {
+		flags := answer.String()
+		if answer.With != nil {
+			flags += " " + answer.With.String()
 		}
-
-		var flags []string
-		for _, key := range answer.Keys {
-			flags = append(flags, (&Flag{Name: FlagColumn, Value: key + "=" + q.Meaning}).String())
-		}
-		choices = append(choices, strings.Join(flags, " "))
+		choices = append(choices, flags)
 	}
-	// The console hides this note, and knows it by the words "to choose the column".
-	return state + "; to choose the column, pass " + strings.Join(choices, ", or ")
+
+	missing := "names"
+	if len(first) > 0 {
+		missing = "last names"
+	}
+	if len(choices) > 0 {
+		l.note("the guests' %s are not stored, because no heading says which column has them; to choose the column, pass %s",
+			missing, strings.Join(choices, ", or "))
+	}
 }
 
 // competes reports whether the column at rival may describe the guest, and has other values than the one at used. A
@@ -80,24 +90,26 @@ func (l *layout) competes(rival, used int) bool {
 
 // askAboutEmails asks if the columns in open have other addresses that may be the guests'.
 func (l *layout) askAboutEmails(open []int) {
-	used := l.contacts.emails[:min(len(l.contacts.emails), 1)]
+	if len(l.contacts.emails) == 0 {
+		return
+	}
 
+	used := l.contacts.emails[:1]
 	var rivals [][]int
 	for _, i := range filter(open, l.hasAddresses) {
 		h := l.people[i]
 		isHeaded := h.part == partEmail && h.owner < ownerBuyer && !h.isSpare
-		if isHeaded && (len(used) == 0 || l.competes(i, used[0])) {
+		if isHeaded && l.competes(i, used[0]) {
 			rivals = append(rivals, []int{i})
 		}
 	}
-	l.ask(meaningEmail, used, rivals)
+	l.askAboutContacts(meaningEmail, used, rivals)
 }
 
-// askAboutNames asks if the columns in open have other names that may be the guests', or if a name, or half of it, has
-// not been found.
+// askAboutNames asks if the columns in open have other names that may be the guests'.
 func (l *layout) askAboutNames(open []int) {
 	if len(l.contacts.names) == 0 {
-		l.ask(meaningName, nil, l.strayNames(nil))
+		l.noteStrayNames(nil)
 		return
 	}
 
@@ -113,7 +125,7 @@ func (l *layout) askAboutNames(open []int) {
 		}
 	}
 	if len(used) == 1 && l.people[used[0]].part == partFirst {
-		rivals = append(rivals, l.strayNames(used)...)
+		l.noteStrayNames(used)
 	}
 	for _, i := range open { // a parent who fills in the form may not be the guest
 		isOfChild := likeChild.MatchString(l.folded[i]) && likeAnyName.MatchString(l.folded[i]) && l.people[i].part == noPart
@@ -122,7 +134,7 @@ func (l *layout) askAboutNames(open []int) {
 			rivals = append(rivals, []int{i})
 		}
 	}
-	l.ask(meaningName, used, rivals)
+	l.askAboutContacts(meaningName, used, rivals)
 }
 
 var likeChild = regexp.MustCompile(`child|enfant`)

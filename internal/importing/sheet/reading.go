@@ -43,12 +43,11 @@ type Reading struct {
 	catalogue dems.Catalogue // with the new types
 	layouts   []*layout      // of the file's tables
 
-	spans    map[spanKey]parsedSpan // a cache, because a table repeats the same few dates and times
-	types    map[string]dems.EventKey
-	zones    map[string]*time.Location
-	statuses int // how many unknown statuses have a note
-	dates    dateSurvey
-	clocks   clockSurvey
+	spans  map[spanKey]parsedSpan // a cache, because a table repeats the same few dates and times
+	types  map[string]dems.EventKey
+	zones  map[string]*time.Location
+	dates  dateSurvey
+	clocks clockSurvey
 
 	typedGuests map[guestKey]bool // see findTypedGuests
 }
@@ -97,7 +96,15 @@ func (f *File) Read(options Options) (*Reading, error) {
 	if err := r.survey(); err != nil {
 		return nil, err
 	}
-	return r, r.findTypedGuests()
+	if err := r.findTypedGuests(); err != nil {
+		return nil, err
+	}
+
+	// These come last, because the rows can be read regardless.
+	for _, l := range r.layouts {
+		r.Problems = append(r.Problems, l.questions...)
+	}
+	return r, nil
 }
 
 func (r *Reading) note(format string, arguments ...any) { addNote(&r.Notes, format, arguments...) }
@@ -207,8 +214,6 @@ type dateSurvey struct {
 	timed    [columnCount]bool // the column has a time other than midnight
 	yearless []yearless        // the first dates without a year
 	seasons  [2]season         // of the start dates without a year, indexed like orders
-	// The lowest and the highest non-zero offset from UTC among the start times, or nil if there is none.
-	offsets []time.Duration
 
 	// The earliest and the latest date, when read with the day first and with the month first.
 	first, last [2]dems.Date
@@ -258,10 +263,6 @@ func (p *rowParser) surveyDates() {
 		}
 		if isStart && span.Start.Clock.Valid() {
 			clocks.observeStart(span.Start.Clock, p.text(colDate))
-		}
-		if offset := span.Start.Offset; isStart && offset != 0 {
-			s.offsets = append(s.offsets, offset)
-			s.offsets = append(s.offsets[:0], slices.Min(s.offsets), slices.Max(s.offsets))
 		}
 	}
 }

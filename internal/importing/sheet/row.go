@@ -174,8 +174,11 @@ func (p *rowParser) check(c column, err error) *Problem {
 	}
 
 	problem := &Problem{Location: p.row.Location, Column: p.name(c), Value: p.cell(c), Cause: cause(err), Kind: kindOf(err)}
-	if tolerance, optional := tolerances[c]; optional && p.has(c) {
-		problem.Without, problem.Tolerance = p.ignoring[c], tolerance
+	if p.isUnfit[c] {
+		problem.Answers = []Flag{*p.ignoring[c]}
+	}
+	if (c == colEventID || c == colEventType || c == colCity) && !p.hasBookings() {
+		problem.Without = p.ignoring[c]
 	}
 
 	if !p.failed[c] {
@@ -185,13 +188,17 @@ func (p *rowParser) check(c column, err error) *Problem {
 	return problem
 }
 
-// tolerances lists the optional columns. If more than this percentage of the rows fail because of one, the advice is to
-// ignore that column.
-var tolerances = map[column]int{
-	colEventID: 50, colEventType: 50, colSlot: 50, colCity: 50, colCapacity: 50, colStartTime: 50,
-	colEndTime: 10, colEndDate: 10, colDuration: 10, colAllDay: 10, colActive: 10,
-	colCategory: 50, colTicket: 50, colDetails + field.Paid: 50, colTicketTypes: 50,
-	colDetails + field.Opens: 50, colDetails + field.Closes: 50,
+// optionalColumns may be ignored if their values cannot be read. That changes dates or seats, so it is never advised.
+var optionalColumns = []column{colCapacity, colStartTime, colEndTime, colEndDate, colDuration, colAllDay, colTicket}
+
+// askAbout adds a problem with the cell at index that any of answers settles.
+func (p *rowParser) askAbout(index int, answers []Flag, cause string) *Problem {
+	problem := &Problem{Location: p.row.Location, Column: columnLetters(index), Value: p.cellAt(index), Cause: cause, Answers: answers}
+	if index < len(p.cells) {
+		problem.Column = p.heading(index)
+	}
+	p.row.Problems = append(p.row.Problems, problem)
+	return problem
 }
 
 func (p *rowParser) fail(c column, format string, arguments ...any) *Problem {
@@ -203,7 +210,8 @@ func (p *rowParser) fail(c column, format string, arguments ...any) *Problem {
 // advise gives a problem the flag that settles it. The column is then no candidate for being left out.
 func (p *Problem) advise(fix *Flag) {
 	if fix != nil {
-		p.Fix, p.Without = fix, nil
+		p.Fix = fix
+		p.Without, p.Answers = nil, nil
 	}
 }
 
@@ -304,6 +312,16 @@ func (p *rowParser) readEvent() {
 	p.readSchedule(event.ID)
 	p.row.Command.Event, p.row.Command.Capacity = p.withType(event), p.capacity()
 	p.readOtherDetails()
+
+	switch p.price() {
+	case priced:
+		p.row.Details.Paid = true
+	case free:
+		p.clear(colPaid.field())
+	}
+	if p.row.Cancelled { // the event that it calls off has no marker
+		p.row.Details.Title, _ = withoutMarker(p.row.Details.Title)
+	}
 }
 
 // prose reads a free-text column, such as the title, and checks its length and characters.
@@ -350,7 +368,7 @@ func (p *rowParser) capacity() uint32 {
 		text, p.row.Command.CapacityFollows = input.Trim(number), true
 	}
 
-	capacity, err := parseCount(text, 1, dems.MaxCapacity, p.separator == ';')
+	capacity, err := parseCount(plainCount(text), 1, dems.MaxCapacity, p.separator == ';')
 	if err == nil {
 		return capacity
 	}
@@ -364,8 +382,8 @@ func (p *rowParser) capacity() uint32 {
 	return capacity
 }
 
-// readOtherDetails reads the details that are neither texts nor the schedule. An empty cell stays zero, so it keeps the
-// value.
+// readOtherDetails reads the details other than texts, the schedule and the price. An empty cell stays zero, so it keeps
+// the value.
 func (p *rowParser) readOtherDetails() {
 	for n := range field.Table {
 		row, c := &field.Table[n], colDetails+column(n)
@@ -398,11 +416,6 @@ func (p *rowParser) readOtherDetails() {
 			*value = p.placeList(c, "", p.cell(c))
 		case *dems.TicketTypes:
 			*value = p.listedTypes(c)
-		case *bool:
-			*value = p.switched(c)
-			if !*value {
-				p.clear(row)
-			}
 		}
 	}
 }

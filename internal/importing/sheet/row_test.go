@@ -24,7 +24,7 @@ func TestHeadingsOfUsualExports(t *testing.T) {
 	expectRows(t, map[string]string{
 		// Google and Outlook
 		"Subject,Start Date,Start Time,End Date,End Time,All Day Event,Description,Location,Private\n" +
-			"Jazz,03/14/2031,7:00 PM,03/14/2031,8:30 PM,False,Live,Hall,True": "seminar/TORE140331" + jazz,
+			"Jazz,03/14/2031,7:00 PM,03/14/2031,8:30 PM,False,Live,Hall,False": "seminar/TORE140331" + jazz,
 		"Subject,Start Date,Start Time,End Date,End Time,All day event,Reminder Date,Required Attendees\n" +
 			"Fair,3/14/2031,12:00:00 AM,3/15/2031,12:00:00 AM,True,3/13/2031,Zoë\n" +
 			"Fair,3/16/2031,12:00:00 AM,3/18/2031,12:00:00 AM,True,3/13/2031,": "seminar/TORM140331|Fair\n" +
@@ -42,7 +42,7 @@ func TestHeadingsOfUsualExports(t *testing.T) {
 			"7,Jazz,Live,a@example.org,Play,Accepted,Hall,14 Mar 2031 07:00 PM,90": "play/TOR:7" + jazz + "|2031-03-14",
 		// pretalx
 		"ID,Proposal title,Proposal state,Session type,Abstract,Duration,Room,Start,Start (date),Start (time),End\n" +
-			"AB3,Jazz,confirmed,Play,Live,90,Hall,2031-03-14T19:00:00+01:00,2031-03-14,19:00:00,2031-03-14T20:30:00+01:00\n" +
+			"AB3,Jazz,confirmed,Play,Live,90,Hall,2031-03-14T19:00:00-04:00,2031-03-14,19:00:00,2031-03-14T20:30:00-04:00\n" +
 			"AB4,Pop,withdrawn,Play,,30,,,,,": "play/TORE140331" + jazz,
 		// Eventbrite
 		"Event name,Event ID,Event start date,Event start time,Event timezone,Event location,Event status\n" +
@@ -79,7 +79,6 @@ func TestColumnsAreMapped(t *testing.T) {
 func TestSuggestions(t *testing.T) {
 	for text, want := range map[string]string{
 		"Link,Artists,date,time\nhttps://example.org,Jazz,2031-03-04,9:00":      "[Artists=title]",
-		"title,date,Klockan,Slut,Max\nJazz,2031-03-04,9:00,10:00,30":            "[Slut=endTime Klockan=startTime Max=capacity]",
 		"title,date,time,library,location\nJazz,2031-03-04,9:00,Annex,None":     "[library=venue]",
 		"Date,Time,Venue,State\n2031-03-04,9:00,Arena,NC":                       "[]",
 		"Date,Time,Promoter name\n2031-03-04,9:00,Mill Music":                   "[]",
@@ -159,10 +158,8 @@ func TestRowsThatAreNotWanted(t *testing.T) {
 
 		"event,customer,Seats\nTORM040331,MTLC0001,0":           `error: column Seats, value "0": enter a whole number from 1 to 100`,
 		"event,customer,Status\nTORM040331,MTLC0001,waitlisted": "error: whether this status wants a seat",
+		"event,status\nTORM040331,maybe":                        "error: whether this status wants an event",
 	})
-
-	expect(t, "unknown status", reading([]byte("event,status\nTORM040331,maybe"), "", ownOptions()),
-		"seminar/TORM040331\nnote: rows with the status \"maybe\" are imported like the others")
 }
 
 func TestIDsAndTypes(t *testing.T) {

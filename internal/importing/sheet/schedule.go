@@ -396,20 +396,15 @@ func (p *rowParser) checkPlaced() {
 		return
 	}
 
-	row := p.row
-
-	var problem *Problem
-	switch {
+	switch row := p.row; {
 	case !row.Details.Date.Valid() && p.has(colEventID) && !p.has(colDate) && !p.has(colStartTime):
-		problem = p.fail(colEventID, "the cell is empty: enter an event ID, such as TORM100531")
+		p.fail(colEventID, "the cell is empty: enter an event ID, such as TORM100531").Without = nil
 	case !row.Details.Date.Valid():
-		problem = p.fail(colDate, "the date is missing: enter one, such as 2031-03-04")
+		p.fail(colDate, "the date is missing: enter one, such as 2031-03-04")
 	case row.Slot != 0 || row.Details.Title != "":
-		return
 	case p.has(colSlot):
-		problem = p.fail(colSlot, "the cell is empty: enter morning, afternoon or evening")
+		p.fail(colSlot, "the cell is empty: enter morning, afternoon or evening")
 	default:
-		problem = p.fail(colStartTime, "the time is missing: enter one, such as 19:00, or a slot: morning, afternoon or evening")
+		p.fail(colStartTime, "the time is missing: enter one, such as 19:00, or a slot: morning, afternoon or evening")
 	}
-	problem.Without = nil
 }

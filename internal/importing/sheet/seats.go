@@ -44,7 +44,7 @@ func (p *rowParser) readParty() {
 
 // seats returns the quantity plus the companions, or 0 if the row does not say.
 func (p *rowParser) seats() uint32 {
-	text, companions := p.text(colSeats), p.companions()
+	text, companions := plainCount(p.text(colSeats)), p.companions()
 	switch {
 	case text == "" && p.has(colCompanions):
 		return 1 + companions
@@ -55,11 +55,6 @@ func (p *rowParser) seats() uint32 {
 	quantity, err := parseCount(text, 1, dems.MaxSeats, p.separator == ';')
 	if err != nil && companions > 0 { // a party may have no adults and two children
 		quantity, err = parseCount(text, 0, dems.MaxSeats, p.separator == ';')
-	}
-	if err != nil && p.hasAmbiguousQuantity() { // version 0.11.0 has booked such a row, so it must not fail
-		p.reading.note("a row gets one seat if the column %s has 0, or no valid quantity; if such a guest is not coming, "+
-			"remove the row, and cancel any booking", Excerpt(p.name(colSeats)))
-		return 1 + companions
 	}
 	p.check(colSeats, err)
 	return quantity + companions
@@ -72,7 +67,7 @@ func (p *rowParser) companions() (sum uint32) {
 	}
 
 	add := func(heading, text string) {
-		count, err := parseCount(text, 0, dems.MaxSeats-1, p.separator == ';')
+		count, err := parseCount(plainCount(text), 0, dems.MaxSeats-1, p.separator == ';')
 		if yes, known := parseBoolean(text); yes {
 			count = 1
 		} else if err != nil && !known && text != "" {
@@ -145,15 +140,4 @@ func (p *rowParser) plainQuotas(text string) (string, error) {
 		text = input.Trim(text[len(match[0]):])
 	}
 	return list.String() + text, nil
-}
-
-// switched reads a cell that says yes or no. Under the heading paid, the words paid and free do so, too.
-func (p *rowParser) switched(c column) bool {
-	switch word := strings.ToLower(p.text(c)); word {
-	case c.String():
-		return true
-	case "free", "unpaid":
-		return false
-	}
-	return p.boolean(c)
 }

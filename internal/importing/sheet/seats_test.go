@@ -21,7 +21,7 @@ func TestRulesOfASaleAreRead(t *testing.T) {
 		`,"a=1,a=2",`:                    "different categories",
 		`,front stalls=3,`:               "a name has up to 64 characters from",
 		`,stalls=1.200,`:                 "the point could be a thousands separator or a decimal point",
-		`,,maybe`:                        "enter yes or no",
+		`,,maybe`:                        "unclear whether guests pay",
 	} {
 		table := "event,Seats per customer,Categories,Paid\nTORM040331," + cells
 		commands, _, err := commandsOf([]byte(table), "file", "", ownOptions())
@@ -42,7 +42,7 @@ func TestSeatsOfABookingAreRead(t *testing.T) {
 		"Seats,Category,Order ID\n4,Stalls,A-1": "{4 false false stalls A-1 0  }",
 		"Qty,Ticket,Order no\n1,812,1041.0":     "{1 false false  1041 812  }",
 		"Ticket,category,orderID\nVIP,N/A,":     "{0 false false   0  }",
-		"Quantity\nfour":                        "enter a whole number from 1 to 100",
+		"Quantity\nseveral":                     "enter a whole number from 1 to 100",
 		"Seats\n101":                            "enter a whole number from 1 to 100",
 		"Category\nFront stalls":                "enter one of the event's categories",
 		"orderID\n..":                           "enter an order ID",

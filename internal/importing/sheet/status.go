@@ -24,14 +24,15 @@ var statusWords = func() map[string]verdict {
 	for said, words := range map[verdict]string{
 		wanted: `yes y true 1 x ✓ ✔ oui ja si confirmed confirm booked attending attended attend checked checkedin going ` +
 			`coming registered paid complete completed ok okay valid active accepted accept accepts approved published ` +
-			`live scheduled eventscheduled onsale soldout open closed full placed present yesillbethere notcancelled notcanceled ` +
+			`publish public available fewleft sellingfast publie publiee enligne envente ouvert ouverte disponible actif ` +
+			`maintenu maintenue programme programmee planifie planifiee live scheduled eventscheduled onsale soldout open closed full placed present yesillbethere notcancelled notcanceled ` +
 			`paye payee confirme confirmee inscrit inscrite complet valide presente accepte acceptee viens viendrai ` +
 			`participe participerai jeseraila jyserai bestatigt gebucht bezahlt angemeldet ` +
 			`zugesagt ausverkauft pagado pagada confirmado confirmada confermato confermata pagato bevestigd betaald`,
 		unwanted: `no n false 0 non nein nee cancelled canceled cancel cancellation eventcancelled eventpostponed ` +
 			`refunded declined decline declines regrets rejected withdrawn deleted removed void voided expired ` +
 			`postponed calledoff inactive unpublished draft notattending notgoing notcoming sorrycantmakeit ` +
-			`annule annulee annules annulation reporte reportee rembourse remboursee refuse refusee declinee ` +
+			`notpublished brouillon nonpublie nonpubliee depublie depubliee inactif supprime supprimee annule annulee annules annulation reporte reportee rembourse remboursee refuse refusee declinee ` +
 			`jenevienspas jeneviendraipas jeneseraipasla jeneseraipaspresent jeneseraipaspresente abgesagt absage ` +
 			`storniert storno stornierung entfallt falltaus ausgefallen verschoben abgelaufen cancelado cancelada ` +
 			`anulado anulada suspendido suspendida aplazado aplazada annullato annullata rinviato rinviata ` +
@@ -103,7 +104,7 @@ func mayAgree(text string) bool {
 	}
 
 	yes, _ := parseBoolean(strings.Join(words[:min(len(words), 1)], ""))
-	return yes && !slices.ContainsFunc(words, isObjection)
+	return yes && words[0] != "on" && !slices.ContainsFunc(words, isObjection)
 }
 
 func isObjection(word string) bool {
@@ -114,6 +115,7 @@ func isObjection(word string) bool {
 type statusColumn struct {
 	index    int
 	verdicts map[string]verdict // of its first values
+	answers  []Flag
 	fix      *Flag
 	cause    string
 }
@@ -124,14 +126,13 @@ func (l *layout) newStatusColumn(index int) statusColumn {
 	s, values := statusColumn{index: index, verdicts: make(map[string]verdict)}, &l.profiles[index]
 
 	var agreeing []string
-	isStatus, isQuestion := false, !strings.Contains(l.folded[index], "stat") && l.hasBookings()
+	isQuestion := !strings.Contains(l.folded[index], "stat") && l.hasBookings()
 	for _, sample := range values.samples {
 		s.verdicts[sample] = judge(sample)
 		if isCoded := len(sample) == 1 || !l.hasBookings() && isBoolean(sample); isCoded && !isQuestion { // 0 may mean all is well
 			s.verdicts[sample] = undecided
 		}
-		isStatus = isStatus || s.verdicts[sample] != foreign
-		if mayAgree(sample) || !l.hasBookings() && s.verdicts[sample] != unwanted && !mayCancel(sample) {
+		if mayAgree(sample) {
 			agreeing = append(agreeing, sample)
 		}
 	}
@@ -145,21 +146,35 @@ func (l *layout) newStatusColumn(index int) statusColumn {
 		}
 	}
 
-	switch {
-	case len(agreeing) > 0 && len(values.samples) < maxSamples:
-		s.fix = l.choiceFlag(index, agreeing, "skips the other rows; the column has "+l.countValues(index))
-	case !isStatus:
-		s.fix = l.flag(index, colIgnored, "imports every row, regardless of its "+
-			"value in that column: "+l.countValues(index))
+	if len(agreeing) > 0 && len(values.samples) < maxSamples {
+		s.answers = []Flag{*l.choiceFlag(index, agreeing, "skips the other rows; the column has "+l.countValues(index))}
+		s.fix = &s.answers[0]
 	}
 
-	noun := "a seat"
-	if !l.hasBookings() {
-		noun = "an event"
+	noun := "an event"
+	if l.hasBookings() {
+		noun = "a seat"
+		s.answers = append(s.answers, l.unclearAnswers(index, s.verdicts)...)
+	} else {
+		s.answers = append(s.answers, doubtfulAnswers...)
 	}
 	s.cause = fmt.Sprintf("it is not known whether this status wants %s; the column has %s: choose values with --only '%s=…'",
 		noun, l.countValues(index), l.key(index))
 	return s
+}
+
+// unclearAnswers returns the answers that give seats to the guests whose status, in the column at index, is unclear.
+func (l *layout) unclearAnswers(index int, verdicts map[string]verdict) []Flag {
+	values := &l.profiles[index]
+	coming := slices.DeleteFunc(slices.Clone(values.samples), func(sample string) bool { return verdicts[sample] == unwanted })
+	if values.filled < l.rows {
+		coming = append(coming, "")
+	}
+
+	if len(values.samples) == maxSamples || !slices.ContainsFunc(values.samples, isStatus) {
+		return []Flag{*l.flag(index, colIgnored, "books every row, regardless of its value in that column: "+l.countValues(index))}
+	}
+	return []Flag{*l.choiceFlag(index, coming, "also books the guests whose status is unclear")}
 }
 
 // isCancelled reads the columns that say whether the row is wanted. In the column cancelled, a date or a reason
@@ -182,29 +197,29 @@ func (p *rowParser) isCancelled() bool {
 			return true
 		}
 	}
-	return false
+	return !p.hasBookings() && (p.isClosedByGate() || !p.exported && p.isMarked())
 }
 
-// saysNo reports whether the row's status in s is unwanted. An unclear status is a problem in a booking. In an event it
-// only gets a note, unless it may mean that the event is cancelled.
+// saysNo reports whether the row's status in s is unwanted. An unclear status is a problem, unless --doubtful settles it.
 func (p *rowParser) saysNo(s *statusColumn) bool {
-	const notedStatuses = 10
-
 	text := valueOf(p.cellAt(s.index))
 	said, seen := s.verdicts[text]
 	if !seen {
 		said = judge(text)
 	}
+	if said == wanted && text == "" && isToBeAnnounced(p.cellAt(s.index)) {
+		said = undecided
+	}
 
 	switch {
 	case said == wanted || said == unwanted:
-	case p.hasBookings() || mayCancel(text):
-		p.row.Problems = append(p.row.Problems,
-			&Problem{Location: p.row.Location, Column: p.heading(s.index), Value: text, Cause: s.cause, Fix: s.fix})
-	case p.reading.statuses < notedStatuses:
-		before := len(p.reading.Notes)
-		p.reading.note("rows with the status %s are imported like the others", Excerpt(text))
-		p.reading.statuses += len(p.reading.Notes) - before
+	case p.hasBookings() || p.options.Doubtful == "":
+		problem := p.askAbout(s.index, s.answers, s.cause)
+		if text != "" || s.verdicts[""] != wanted { // --only cannot tell "TBC" from an empty cell
+			problem.Fix = s.fix
+		}
+	default:
+		return p.options.Doubtful == skipDoubtful
 	}
 	return said == unwanted
 }

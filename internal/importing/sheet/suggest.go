@@ -18,8 +18,8 @@ var (
 	likeVenue = regexp.MustCompile(`venue|locat|room|place|hall|stage|scene|buhne|library|bibliot|branch|cinema|kino|` +
 		`theat|^space$|screen$|auditor|salle|lieu|(?:^|[^p])ort$|sala|lugar`)
 	likeDescription = regexp.MustCompile(`desc|beschr|abstract|synops|blurb`)
-	likeCapacity    = regexp.MustCompile(`capac|^max|seats$|limit$`)
-	likeEnd         = regexp.MustCompile(`^end|end$|ende|fin|slut|konec|koniec|^till?$`)
+	likeCapacity    = regexp.MustCompile(`capac|^max|seats$|limit$|jauge|places(?:max|dispo)|^(?:nb|nbre)(?:de)?places`)
+	likeEnd         = regexp.MustCompile(`^end|end$|ende|fin|slut|konec|koniec|^till?$|jusqu|until|cloture|lastd|dernier`)
 	likePeriod      = regexp.MustCompile(`^(?:week(?:day)?|dayof(?:the)?week|matchday|semaine|wochen?(?:tag)?|semana|settimana)$`)
 	likeID          = regexp.MustCompile(`^(?:id|key|uid|uuid|guid|code|slug|identifiant)$`)
 	// likeKey matches more headings, which count only where nothing else tells rows apart.
@@ -28,6 +28,7 @@ var (
 
 	// likeRecord matches the headings of columns about the row itself, or about something else than the event.
 	likeRecord = regexp.MustCompile(`updat|creat|modif|stamp|stempel|horodat|temporal|scrap|publi|remind|regist|deadline|cancel|door|` +
+		`ajour|ajout|added|inscri|portes|ouverture|vente|sales?(?:end|start)|^age|m(?:in|ax)age|` +
 		`(?:first|last|user|file|speaker|contact|owner)name|(?:event|venue|room|space|speaker)id$|` +
 		`order|purchas|bestell|joined|rsvp|birth|submit|checkin|paid|url|link|image|type|categor|price|town|^city|ville|addres|` +
 		`state(?:name|code)?$|status|countr|county|provinc|region|cityname$|organi[sz]|sponsor|(?:day|month|host)name|` +
@@ -68,8 +69,12 @@ func (l *layout) checkComplete(options *Options) {
 	l.checkChosen()
 	l.checkDated(options)
 	l.checkDays()
-	if l.hasBookings() && len(l.problems) == 0 && !options.Columns.ignoresOthers() {
+	switch {
+	case len(l.problems) > 0 || options.Columns.ignoresOthers():
+	case l.hasBookings():
 		l.checkUnread(options)
+	default:
+		l.checkUnreadOfEvents()
 	}
 }
 
@@ -104,7 +109,22 @@ func (l *layout) checkDated(options *Options) {
 		fix = &dateFlag
 	}
 
+	if title := l.findTitleAmongNames(); title >= 0 {
+		asEvents := l.flag(title, colTitle, "makes each row a public event, with this column as its title")
+		l.ask([]Flag{*fix, *asEvents}, "this seems to be a guest list, but it does not say for which event: pass %s; "+
+			"if the rows are events, pass %s", fix, asEvents).Fix = fix
+		return
+	}
 	l.refuse(fix, "the header has %s, but no eventID or date column: add one, or pass %s", listCells(l.cells), fix)
+}
+
+// findTitleAmongNames returns the column, such as Name, that would have the titles if a guest list with dates were a
+// programme. It returns -1 if there is none.
+func (l *layout) findTitleAmongNames() int {
+	if !l.hasBookings() || l.index[colDate] < 0 || l.has(colCustomer) || l.has(colPerson) {
+		return -1
+	}
+	return slices.Index(l.people, personHeading{part: partBare})
 }
 
 func eventFlag(options *Options) *Flag {
@@ -175,32 +195,60 @@ func isKey(text string) bool {
 	return isBareEventID(text) && isCode(text) && (isNumber(text) || !isDate(text) && !isTime(text))
 }
 
-// suggestions returns flags for the values that a table of events seems to have under unknown headings.
+// checkUnreadOfEvents asks about the unread columns that may say when the events are, or how many seats they have.
+func (l *layout) checkUnreadOfEvents() {
+	var taken []int
+	ask := func(c column, like *regexp.Regexp, test func(string) bool) {
+		at := l.find(like, test, taken...)
+		isAdvised := at >= 0
+		for _, i := range l.unread() {
+			values := &l.profiles[i]
+			isUnfit := l.meanings[i].column == c && values.mostly(func(text string) bool { return strings.ContainsAny(text, "0123456789") })
+			followsDate := c == colEndDate && i > 0 && i-1 == l.index[colDate] && !likeRecord.MatchString(l.folded[i]) && values.mostly(test)
+			if at < 0 && (isUnfit || followsDate) && !slices.Contains(taken, i) {
+				at = i
+			}
+		}
+		if at < 0 {
+			return
+		}
+
+		taken = append(taken, at)
+		answers := []Flag{*l.suggest(at, c), *l.flag(at, colIgnored, "leaves out the column")}
+		problem := l.ask(answers, "the column %s may have the %s of the events", Excerpt(l.heading(at)), c)
+		if isAdvised {
+			problem.Fix = &answers[0]
+		}
+	}
+
+	if !l.has(colEndTime) && !l.has(colDuration) {
+		ask(colEndTime, likeEnd, isTime)
+	}
+	if !l.has(colEndDate) && !(l.has(colEndTime) && l.profileOf(colEndTime).mostly(isDate)) {
+		ask(colEndDate, likeEnd, isDate)
+	}
+	datesHaveTimes := l.has(colDate) && l.profileOf(colDate).mostly(isTime)
+	if !l.has(colStartTime) && !l.has(colSlot) && !l.has(colEventID) && !datesHaveTimes {
+		ask(colStartTime, nil, isClock)
+	}
+	if !l.has(colCapacity) && !l.has(colPlan) {
+		ask(colCapacity, likeCapacity, isCount)
+	}
+}
+
+// suggestions returns flags for the texts that a table of events seems to have under unknown headings.
 func (l *layout) suggestions() (flags []Flag) {
 	if l.hasBookings() {
 		return nil
 	}
 
 	var taken []int
-	try := func(c column, like *regexp.Regexp, test func(string) bool) bool {
-		at := l.find(like, test, taken...)
-		if at >= 0 {
+	try := func(c column, like *regexp.Regexp, test func(string) bool) {
+		if at := l.find(like, test, taken...); at >= 0 {
 			taken, flags = append(taken, at), append(flags, *l.suggest(at, c))
 		}
-		return at >= 0
 	}
 
-	if !l.has(colEndTime) && !l.has(colEndDate) && !l.has(colDuration) {
-		try(colEndTime, likeEnd, isTime)
-		try(colEndDate, likeEnd, isDate)
-	}
-	datesHaveTimes := l.has(colDate) && l.profileOf(colDate).mostly(isTime)
-	if !l.has(colStartTime) && !l.has(colSlot) && !l.has(colEventID) && !datesHaveTimes {
-		try(colStartTime, nil, isClock)
-	}
-	if !l.has(colCapacity) {
-		try(colCapacity, likeCapacity, isNumber)
-	}
 	if !l.has(colDescription) {
 		try(colDescription, likeDescription, isPhrase)
 	}

@@ -50,9 +50,10 @@ func (p *rowParser) checkWeekday(written dems.Date, start point) {
 		return
 	}
 
+	ignoring := p.flag(p.weekdayIndex, colIgnored, "trusts the dates, and ignores the days of the week")
 	p.fail(start.dateColumn, "%s is a %s, but the column %s has %s: correct the date or its year, or pass %s",
 		spell(start.date), when.Midnight(start.date).Weekday(), p.heading(p.weekdayIndex), Excerpt(p.record.Cells[p.weekdayIndex]),
-		p.flag(p.weekdayIndex, colIgnored, "")).Without = nil
+		ignoring).Answers = []Flag{*ignoring}
 }
 
 // endOfNight is the time until which many programmes list the hours after midnight under the previous day.

@@ -26,6 +26,12 @@ var placeholders = []string{
 	"none", "null", "tba", "tbc", "tbd", "t.b.a.", "t.b.c.", "t.b.d.", "n/a", `\n`, "to be announced", "to be confirmed",
 }
 
+// isToBeAnnounced reports whether cell has a placeholder such as "TBA", which unlike "None" promises a value.
+func isToBeAnnounced(cell string) bool {
+	text := input.Trim(cell)
+	return isPlaceholder(text) && (text[0] == 't' || text[0] == 'T') || text == "?"
+}
+
 // isFiller reports whether text only marks its cell as empty, as "-", "?" and "NA" do. Free-text columns do not use it.
 func isFiller(text string) bool { return strings.Trim(text, "-–—?") == "" || text == "NA" }
 

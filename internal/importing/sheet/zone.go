@@ -29,8 +29,13 @@ var (
 	// utcName matches UTC without spaces. "(UTC+00:00) London" is not UTC in summer.
 	utcName = regexp.MustCompile(`(?i)^\(?(?:(?:etc/)?(?:utc|gmt)(?:[+±−-]?[0:]+)?|[+±-][0:]+|0|00:00|z|zulu)?\)?` +
 		`(?:\(?(?:coordinateduniversaltime|greenwichmeantime|utc)\)?){0,2}$`)
-	offsetName = regexp.MustCompile(`(?i)^\(?(?:utc|gmt|[+−–-] ?(?:[01]?\d|[01]\d{3})\b)`)
+	zoneRegion = regexp.MustCompile(`^(Eastern|Central|Mountain|Pacific)(?: Standard| Daylight)?(?: Time)?(?: \(US & Canada)?$`)
 )
+
+// regionOffsets has the winter offsets of the regions in zoneRegion.
+var regionOffsets = map[string]time.Duration{
+	"Eastern": -5 * time.Hour, "Central": -6 * time.Hour, "Mountain": -7 * time.Hour, "Pacific": -8 * time.Hour,
+}
 
 func namesUTC(zone string) bool {
 	return zone != "" && utcName.MatchString(strings.ReplaceAll(zone, " ", ""))
@@ -66,9 +71,8 @@ func (r *Reading) zoneNamed(name string) *time.Location {
 	return location
 }
 
-// readZones handles times with a time zone other than the city's. Applications write the venue's zone in every row, so
-// their times are kept, with a note. A person who types a zone may mean viewers elsewhere, so the user is asked for
-// --zones.
+// readZones handles times with a time zone other than the city's. That may be the zone of the venue, or of viewers
+// elsewhere, so the user is asked for --zones.
 func (p *rowParser) readZones(start, end *point) {
 	written, name := start.written, cmp.Or(start.written.Zone, end.written.Zone, p.text(colZone))
 	isLeftToVenue := start.inUTC && p.options.Zones != convertZones
@@ -85,32 +89,30 @@ func (p *rowParser) readZones(start, end *point) {
 		return
 	}
 
-	offsets := p.reading.dates.offsets
-	isMixed := len(offsets) > 0 && offsets[1]-offsets[0] > time.Hour && !p.has(colCity)
-	isForeign := err == nil && offsetName.MatchString(name) && !isOffsetOf(city, name, *start)
-	switch isTyped := written.Zone != "" || end.written.Zone != "" || written.MayBeRange; {
+	switch {
 	case p.options.Zones == convertZones && known:
 		*start, *end = from, until
 	case p.options.Zones == convertZones:
-		p.fail(colZone, "enter a time zone name, such as America/Toronto").Without = nil
+		p.fail(colZone, "enter a time zone name, such as America/Toronto")
 	case written.MayBeRange && err == nil:
 		const cause = "this could be a range or an offset from UTC: write a range with spaces, such as 22:00 - 04:00"
-		p.fail(start.clockColumn, cause).Without = nil
-	case (isTyped || isMixed || isForeign) && err == nil:
+		p.fail(start.clockColumn, cause)
+	case err == nil && (written.HasOffset || written.Zone != "" || end.written.Zone != "" || !isNameOf(city, name, *start)):
 		p.fail(start.clockColumn, "this is not the time zone of %s: pass --zones keep or --zones convert", p.row.City).
 			advise(&Flag{Name: FlagZones, Value: keepZones,
 				Why: "a guess: takes the times as they are written; use convert instead if they are not local " +
 					"times at the venue"})
-	case err == nil:
-		p.reading.note("times are taken as they are written, whatever zone the file names; --zones convert converts them")
 	}
 }
 
-// isOffsetOf reports whether the offset in name, such as "(UTC-05:00) Eastern Time", is that of zone in January or July
-// of at's year. Either will do, because applications write the winter offset all year.
-func isOffsetOf(zone *time.Location, name string, at point) bool {
+// isNameOf reports whether name, such as "(UTC-05:00) Eastern Time" or "Eastern Standard Time", is that of zone in January
+// or July of at's year. Either will do, because applications write the winter offset all year.
+func isNameOf(zone *time.Location, name string, at point) bool {
 	name, _, _ = strings.Cut(name, ")")
 	offset, valid := when.ParseZone(name)
+	if region := zoneRegion.FindStringSubmatch(name); region != nil {
+		offset, valid = regionOffsets[region[1]], true
+	}
 	return valid && slices.ContainsFunc([]uint8{1, 7}, func(month uint8) bool {
 		at.date.Month = month
 		return at.offsetIn(zone) == offset
@@ -186,7 +188,7 @@ func (p *rowParser) toVenue(start, end *point) {
 		}
 		if err != nil {
 			p.fail(at.clockColumn, "this is UTC; enter the local time at the "+
-				"venue, without an offset: %v", err).Without = nil
+				"venue, without an offset: %v", err)
 			return
 		}
 
@@ -227,7 +229,7 @@ func (p *rowParser) instant(c column) time.Time {
 	wall := when.Midnight(p.date(source, false)).Add(m.Clock.Time).Truncate(time.Millisecond)
 	if !fits && !p.failed[c] {
 		p.fail(c, "the year cannot be worked out from the date of the event: "+
-			"include it, such as 2031-05-10 09:00").Without = nil
+			"include it, such as 2031-05-10 09:00")
 	}
 	if p.failed[c] {
 		return time.Time{}
@@ -241,7 +243,7 @@ func (p *rowParser) instant(c column) time.Time {
 		wall, err = inZone(wall, zone)
 	}
 	if err != nil {
-		p.fail(c, advice+": %v", err).Without = nil
+		p.fail(c, advice+": %v", err)
 		return time.Time{}
 	}
 	return wall

@@ -114,6 +114,8 @@ when uncompressed.`,
 	flags.String(sheet.FlagEarliest, "",
 		"read start times before this `hour` as PM, unless they say AM or PM; for example, --earliest 9 reads 7:30 as 19:30; "+
 			"pass 0 for a 24-hour clock")
+	flags.String(sheet.FlagDoubtful, "",
+		"what to do with an event that may be cancelled, private or unpublished: skip (as cancelled) or import (put it on sale)")
 	flags.String(sheet.FlagZones, "",
 		"what to do with times in another time zone: keep (as written) or convert (to the city's time zone)")
 	flags.Bool(sheet.FlagAddTypes, false, "add any event types that do not exist yet")

@@ -46,6 +46,7 @@ var laterParameters = []string{
 	sheet.FlagEncoding,
 	sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest, sheet.FlagZones, sheet.FlagTwoYears, importer.FlagOverLimit,
 	sheet.FlagContacts, importer.FlagContactChanges, importer.FlagAccounts, importer.FlagCancelled, importer.FlagRebook,
+	sheet.FlagDoubtful,
 }
 
 // inputDigest returns the digest of user, the options in query, and file. It excludes the parameter plan, which only
