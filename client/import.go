@@ -42,6 +42,9 @@ type Spreadsheet struct {
 	Zones    string   // "keep" or "convert": what to do with times that aren't in the city's time zone
 	Doubtful string   // "skip" or "import": what to do with an event that may be cancelled, private or unpublished
 
+	Closes string // "move" or "keep": what to do with a closing time that a row repeats, although it changes the start
+	Past   string // "move" lets rows move existing events into the past
+
 	Contacts       bool   // also stores the guests' names and email addresses
 	ContactChanges string // "apply" or "keep": what to do with a contact that needs confirmation
 	Accounts       string // "use" (the default) or "ignore": what to do with a new row that has the name and address of an account
@@ -75,6 +78,8 @@ func (s *Spreadsheet) query() url.Values {
 	set("shorten", "true", s.Shorten)
 	set("ids", "auto", s.AutoIDs)
 	set("ids", "own", s.OwnIDs)
+	set("closes", s.Closes, s.Closes != "")
+	set("past", s.Past, s.Past != "")
 	set("skip-invalid", "true", s.SkipInvalid)
 	set("over-limit", "true", s.OverLimit)
 	set("contacts", "true", s.Contacts)

@@ -193,7 +193,7 @@ func (p *Plan) nextFlags(tried []sheet.Flag) []sheet.Flag {
 		}
 	}
 	for _, group := range p.Problems.Groups {
-		if group.fix != nil && group.fix != &undecidedFlag {
+		if group.fix != nil {
 			ofRows = append(ofRows, *group.fix)
 		}
 	}

@@ -19,7 +19,7 @@ type Audience struct {
 	Waiting int `json:"waiting,omitzero"`
 }
 
-// affected has the customers whom a preview has booked, and the events whose time or venue it has changed.
+// affected has the customers whom a preview has booked, and the events that it has removed, or given another time or venue.
 type affected struct {
 	customers map[dems.UserID]bool
 	events    map[dems.EventKey]bool
@@ -38,7 +38,8 @@ func (p *Plan) noteAffected(step *Step, all *affected) {
 		case p.isOver(dems.LastDayOf(command.Event.ID, new(row.After()))):
 		case row.Expected == dems.Booked || command.Op == dems.BookEvent:
 			all.customers[command.Customer] = true
-		case row.Present.Booked+row.Present.Held+row.Present.Waiting > 0 && slices.ContainsFunc(row.Changes(), isNews):
+		case row.Present.Booked+row.Present.Held+row.Present.Waiting == 0:
+		case row.Expected == dems.Removed || slices.ContainsFunc(row.Changes(), isNews):
 			all.events[command.Event] = true
 		}
 	}

@@ -1,6 +1,8 @@
 package importer
 
 import (
+	"fmt"
+
 	"dems"
 	"dems/internal/field"
 	"dems/internal/importing/sheet"
@@ -21,6 +23,9 @@ func (s *Step) Changes() (changes []Change) {
 		}
 	}
 
+	if taken := s.Present.Booked + s.Present.Held; s.Expected == dems.Removed && s.Command.Op == dems.RemoveEvent && taken > 0 {
+		add(dems.ParamBookings, fmt.Sprintf("%d booked and %d held seats", s.Present.Booked, s.Present.Held), "cancelled")
+	}
 	if s.changesCapacity() {
 		before := s.Present.Capacity
 		if s.Present.CapacityFollows && !s.needsAutoCapacity {

@@ -43,42 +43,23 @@ func TestChangedTypeIsReportedAsSimilar(t *testing.T) {
 	}
 }
 
-func TestChangedTypeKeepsTheAdviceForMovedShows(t *testing.T) {
-	for name, date := range map[string]string{"before the moved show": "2031-03-03", "after it": "2031-03-05"} {
-		t.Run(name, func(t *testing.T) {
-			file := "type,date,time,title\nseminar,2031-03-04,19:00,Chess\nconference," + date + ",18:00,Go\n"
-			m := newModel(t)
-			m.expect(file, "created", "ids=own")
-
-			plan := m.plan(strings.NewReplacer("19:00", "19:30", "conference", "seminar").Replace(file))
-			if got := m.advice(plan); got != "similar=update skip-invalid=" {
-				t.Errorf("got the advice %q, want it to move the show and skip the other row", got)
-			}
-			if said := strings.Join(plan.Problems.Lines(nil), "\n"); !strings.Contains(said, "column type") {
-				t.Errorf("got the problems %q, want one in the column of types", said)
-			}
-		})
-	}
-}
-
-func TestDoubtfulRowNeverDuplicatesMovedShows(t *testing.T) {
+// --similar applies to the whole file, so advice for one row could duplicate or replace the show of another.
+func TestNoAnswerIsAdvisedForSimilarEvents(t *testing.T) {
 	const film, laterChess = "2031-03-05,20:00,Film night,West\n", "2031-03-04,18:30,Chess club,East\n"
 
-	for _, test := range []struct{ name, rows, want string }{
-		{name: "another slot", rows: laterChess + "2031-03-05,10:00,Film night,West", want: "similar=update skip-invalid="},
-		{name: "another title", rows: laterChess + "2031-03-05,20:00,Quiz,West", want: ""},
-		{name: "nothing has moved", rows: chess + "2031-03-05,20:00,Quiz,West", want: "similar=add"},
+	for name, rows := range map[string]string{
+		"another slot":  laterChess + "2031-03-05,10:00,Film night,West",
+		"another title": laterChess + "2031-03-05,20:00,Quiz,West",
+		"another day":   laterChess + "2031-03-06,20:00,Film night,West",
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			m := newModel(t)
-			m.run(header + chess + film)
-			m.bookAll()
+		m := newModel(t)
+		m.run(header + chess + film)
+		m.bookAll()
 
-			plan := m.plan(header+test.rows, "type=seminar", "capacity=9")
-			if got := m.advice(plan); !plan.Blocked() || got != test.want {
-				t.Errorf("got the advice %q (blocked: %t), want %q", got, plan.Blocked(), test.want)
-			}
-		})
+		plan := m.plan(header+rows, "type=seminar", "capacity=9")
+		if got := m.advice(plan); plan.Problems.Rows != 2 || got != "" {
+			t.Errorf("%s: got the advice %q for %d rows, want none for 2", name, got, plan.Problems.Rows)
+		}
 	}
 }
 

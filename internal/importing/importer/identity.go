@@ -46,6 +46,7 @@ type target struct {
 
 	city                 dems.City
 	date                 dems.Date
+	startTime            dems.TimeOfDay
 	end                  ending
 	closes               int64 // in Unix milliseconds; 0 if the row has no closing time
 	hasCapacity, hasPlan bool
@@ -66,7 +67,7 @@ func (p *Plan) targetOf(row *sheet.Row) target {
 		closes: closes, index: row.Index, location: row.Location, key: key, named: key.ID.Valid(),
 		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0 || row.Command.CapacityFollows,
 		capacity: stated, end: p.endingOf(row), hasPlan: row.Details.Plan != "",
-		isDescribed:  row.Details.Title != "" || row.Details.StartTime != 0,
+		startTime: row.Details.StartTime, isDescribed: row.Details.Title != "" || row.Details.StartTime != 0,
 		changesSeats: row.Details.Categories != "" || row.Details.Plan != "" || row.Details.Blocked != "",
 	}
 }

@@ -22,6 +22,7 @@ import (
 // model is a cluster that does every step.
 type model struct {
 	t      rapid.TB
+	today  time.Time
 	types  []dems.NamedType
 	events map[dems.EventKey]dems.EventView
 	guests map[dems.EventKey][]dems.UserID
@@ -52,7 +53,7 @@ func (m *model) Read(_ context.Context, query Query, each func(dems.ExportLine) 
 		event, exists := m.events[key]
 		days, date := query.Days[key.ID.City], event.Start().Date
 		isOnOtherDay := len(query.Days) > 0 && (date.Compare(days.From) < 0 || date.Compare(days.Until) > 0)
-		if !exists || isOnOtherDay {
+		if !exists || isOnOtherDay || !strings.Contains(fold(event.Body().Details.Title), fold(days.Text)) {
 			continue
 		}
 
@@ -105,6 +106,7 @@ func (m *model) must(err error) {
 func (m *model) plan(table string, flags ...string) *Plan {
 	var options Options
 	options.User, _ = dems.ParseUserID("TORM0001")
+	options.Today = m.today
 	options.Catalogue = dems.Catalogue{Cities: dems.DefaultCities(), Types: m.types}
 	options.CityNamed = func(name string) (dems.City, error) { return dems.City{}, fmt.Errorf("%q is not a city", name) }
 
@@ -144,6 +146,8 @@ func (m *model) do(plan *Plan) string {
 			outcome = step.Refusal.Code.String()
 		case command.Op == dems.BookEvent:
 			m.book(command.Event, command.Customer)
+		case command.Op == dems.RemoveEvent:
+			delete(m.events, command.Event)
 		case exists != (step.Expected == dems.Updated):
 			m.t.Fatalf("%s is to be %s", command.Event, outcome)
 		default:
@@ -196,7 +200,7 @@ func TestWhichEventARowIs(t *testing.T) {
 		{name: "add", before: chess, booked: true, rows: later, flag: "similar=add", want: "created TOR:chess-club-20310304-1830"},
 		{name: "another slot", before: chess, rows: "2031-03-04,16:30,Chess club,East", want: "problems: similar to seminar/TORE040331"},
 		{name: "update into another slot", before: chess, rows: "2031-03-04,16:30,Chess club,East", flag: "similar=update",
-			want: "problems: a short ID cannot move to another slot"},
+			want: "problems: a short ID cannot move"},
 		{name: "update an own event", before: chess + film, rows: "2031-03-04,16:30,Chess club,East", flag: "similar=update",
 			want: "updated " + ownChess},
 	} {
@@ -227,7 +231,8 @@ func TestEventThatHasMovedIsNotReplaced(t *testing.T) {
 	id := m.keys()[0].ID.String()
 
 	m.expect("eventID,date\n"+id+",2031-05-01", "updated TOR:chess-club-20310304-1800")
-	m.expect(header+chess, "created TOR:chess-club-20310304-1800.2", "ids=own")
+	m.expect(header+chess, "problems: row 2, column date", "ids=own")
+	m.expect(header+chess, "created TOR:chess-club-20310304-1800.2", "ids=own", "similar=add")
 	m.expect(header+chess, "unchanged TOR:chess-club-20310304-1800.2", "ids=own")
 	m.expect("eventID,title\nhamlet,Hamlet", "a new one needs a date")
 }
@@ -306,23 +311,6 @@ func TestAdviceForCaptionsInTheTypeColumn(t *testing.T) {
 		}
 		if got := m.do(m.plan(table, flags...)); !strings.HasPrefix(got, "created") {
 			t.Errorf("%q with %s: %s", table, flags, got)
-		}
-	}
-}
-
-func TestNewDateWithTheOldClosingTimeIsNoted(t *testing.T) {
-	m := newModel(t)
-	m.run("eventID,date,closes\nhamlet,2031-03-04,2031-03-04T18:00:00Z")
-
-	for table, want := range map[string]bool{
-		"eventID,date\nhamlet,2031-04-04":                             true,
-		"eventID,date,closes\nhamlet,2031-04-04,2031-03-04T18:00:00Z": true,
-		"eventID,date,closes\nhamlet,2031-04-04,2031-04-04T18:00:00Z": false,
-		"eventID,date,venue\nhamlet,2031-03-04,Attic":                 false,
-	} {
-		notes := strings.Join(m.plan(table, "type=seminar").Notes(), "\n")
-		if strings.Contains(notes, "sales close") != want {
-			t.Errorf("%q has the notes %q; a warning is wanted: %t", table, notes, want)
 		}
 	}
 }
@@ -420,7 +408,8 @@ func TestShortTableReadsOnlyWhatItTouches(t *testing.T) {
 
 	for table, want := range map[string]int64{
 		"date,time,title\n2031-03-04,19:30,Hamlet\n": 2, // on its page, and by its key
-		"date,time,title\n2032-03-04,19:30,Hamlet\n": 0,
+		"date,time,title\n2034-03-04,19:30,Hamlet\n": 0,
+		"date,time,title\n2031-12-04,19:30,Lear\n":   0,
 		"eventID,title\nTORE040331,Macbeth\n":        1,
 		"eventID,customerID\nTORE040331,TORC0007\n":  2, // the event and its guest
 	} {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/program/zone"
 	"dems/internal/seating"
 )
@@ -94,19 +93,6 @@ func (p *Plan) isClosedAtEnd(id dems.EventID, r rules) bool {
 	}
 	_, offset := now.In(location).Zone()
 	return localEnd.Sub(now) <= time.Duration(offset)*time.Second
-}
-
-// onClocks returns the earliest and the latest time that the clocks of city can show at moment, as times in UTC. They differ
-// only without a known zone.
-func (p *Plan) onClocks(city dems.City, moment time.Time) (earliest, latest time.Time) {
-	name := p.options.Catalogue.Zone(city)
-	location, err := zone.Load(name)
-	if name == "" || err != nil {
-		return moment.Add(minOffset), moment.Add(maxOffset)
-	}
-	_, offset := moment.In(location).Zone()
-	local := moment.Add(time.Duration(offset) * time.Second)
-	return local, local
 }
 
 // quota returns the seats of category, and whether the event sells it. The category "" is sold only by an event without
@@ -203,10 +189,6 @@ func (l *ledger) noteSchedule(customer dems.UserID, answer *Answer) {
 // enterEvent enters a step that adds or changes an event, or returns its rejection with the places at fault.
 func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 	command, after := &step.Command, step.After()
-	if !p.moveCloses(step, &after) {
-		return dems.ClosesCannotMove, ""
-	}
-
 	s := p.ledger.stocks[command.Event]
 	if s == nil { // the event is new, or the row leaves its categories and places alone
 		s = &stock{capacity: int(step.Present.Capacity), taken: int(step.Present.Booked + step.Present.Held)}
@@ -241,29 +223,6 @@ func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 		p.ledger.stocks[command.Event] = new(next)
 	}
 	return dems.OK, ""
-}
-
-// canMove reports whether the cluster moves the closing time closes along with the start of its event.
-func (p *Plan) canMove(closes time.Time) bool {
-	return closes.After(p.options.Today) && feature.Has(p.options.Catalogue.Level, feature.MovingCloses)
-}
-
-// moveCloses moves the closing time in after, the details after step, as the cluster would. It reports false if the
-// cluster would reject that. It ignores daylight saving time, so its result can be an hour off.
-func (p *Plan) moveCloses(step *Step, after *dems.Details) bool {
-	if step.Command.Patch.Changes(dems.ParamCloses) || !p.canMove(after.Closes) {
-		return true
-	}
-
-	id, before := step.Command.Event.ID, step.Present.Body().Details
-	if before.Date == after.Date && before.StartTime == after.StartTime { // as in most rows, for which no zone has to be loaded
-		return true
-	}
-
-	earliest, latest := p.onClocks(id.City, after.Closes)
-	shift, fits := dems.ClosingShift(id, &before, after, earliest, latest)
-	after.Closes = after.Closes.Add(shift)
-	return shift == 0 || fits && after.Closes.After(p.options.Today) && after.Closes.After(after.Opens)
 }
 
 // seatChecks are the codes with which seats are rejected, by precedence. If the items of an order fail with several,

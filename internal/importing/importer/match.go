@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"context"
 	"fmt"
 	"iter"
 	"slices"
@@ -12,7 +13,7 @@ import (
 
 // matchEvents decides which event each event row refers to: the one with its ID, else the one that it fits, else
 // perhaps a similar one, and else a new one. The row then claims that event, and no other row can have it.
-func (p *Plan) matchEvents() error {
+func (p *Plan) matchEvents(ctx context.Context, cluster Cluster) error {
 	var days []day // in the order of the file, so that the result does not depend on that of a map
 	open := make(map[day][]*wish)
 
@@ -29,10 +30,20 @@ func (p *Plan) matchEvents() error {
 		open[d] = append(open[d], p.wishes[t.index])
 	}
 
+	withdrawals := make(map[day][]*withdrawal)
+	for _, w := range p.withdrawn.rows {
+		if d, mayExist := p.dayOfWithdrawal(w); mayExist {
+			if open[d] == nil && withdrawals[d] == nil {
+				days = append(days, d)
+			}
+			withdrawals[d] = append(withdrawals[d], w)
+		}
+	}
+
 	var doubled []*sheet.Problem
 	known := false
 	for _, d := range days {
-		m := &dayMatcher{Plan: p, rows: slices.Clone(open[d]), events: unpackAll(p.days[d])}
+		m := &dayMatcher{Plan: p, rows: slices.Clone(open[d]), events: unpackAll(p.days[d]), withdrawals: withdrawals[d]}
 		doubled = append(doubled, m.rejectDoubles()...)
 
 		open[d] = slices.Clone(m.rows)
@@ -41,6 +52,11 @@ func (p *Plan) matchEvents() error {
 		if err := p.file.Proceed(); err != nil {
 			return err
 		}
+	}
+
+	doubtful, err := p.matchOtherDays(ctx, cluster)
+	if err != nil {
+		return err
 	}
 
 	p.indexUnclaimed()
@@ -55,6 +71,10 @@ func (p *Plan) matchEvents() error {
 		if err := p.file.Proceed(); err != nil {
 			return err
 		}
+	}
+
+	for _, r := range doubtful {
+		p.askAboutDates(r)
 	}
 
 	// Using the file's own keys as IDs would distinguish the duplicate rows. That is advised only if no row has matched
@@ -110,30 +130,32 @@ func (p *Plan) rejectSecond(t, first *target, key dems.EventKey) {
 	p.refuse(t, "eventID", value, "second row", cause)
 }
 
-// refuse rejects the row t because of value in column. Problems of the same kind are reported as one group.
-func (p *Plan) refuse(t *target, column, value, kind, cause string) *sheet.Problem {
+// refuse rejects the row t because of value in column. Problems of the same kind are reported as one group. answers
+// are the flags that would settle it.
+func (p *Plan) refuse(t *target, column, value, kind, cause string, answers ...sheet.Flag) *sheet.Problem {
 	problem := p.reading.Blame(t.location, column, value, cause)
-	problem.Kind = kind
+	problem.Kind, problem.Answers = kind, answers
 	p.reject(t.index, problem)
 	return problem
 }
 
 // refuseTitle is refuse with the row's title as the value to blame.
-func (p *Plan) refuseTitle(w *wish, kind, cause string) *sheet.Problem {
-	return p.refuse(&w.target, "title", w.shownTitle, kind, cause)
+func (p *Plan) refuseTitle(w *wish, kind, cause string, answers ...sheet.Flag) *sheet.Problem {
+	return p.refuse(&w.target, "title", w.shownTitle, kind, cause, answers...)
 }
 
 // dayMatcher matches one day's rows without an ID to that day's events. rows and events hold those that are undecided.
 type dayMatcher struct {
 	*Plan
-	rows   []*wish
-	events []*event
+	rows        []*wish
+	events      []*event
+	withdrawals []*withdrawal
 }
 
-// sweep removes the rows that are decided, and the events that are claimed.
+// sweep removes the rows that are decided, and the events that are listed.
 func (m *dayMatcher) sweep() {
 	m.rows = slices.DeleteFunc(m.rows, func(w *wish) bool { return w.key.ID.Valid() || m.invalid[w.index] })
-	m.events = slices.DeleteFunc(m.events, func(e *event) bool { return m.claims.get(e.Key) != nil })
+	m.events = slices.DeleteFunc(m.events, func(e *event) bool { return m.isListed(e.Key) })
 }
 
 // rejectDoubles rejects each row that has the same identity as an earlier one.
@@ -155,11 +177,15 @@ func (m *dayMatcher) rejectDoubles() (problems []*sheet.Problem) {
 
 // matchPresent matches rows to existing events, from the strongest evidence to the weakest.
 func (m *dayMatcher) matchPresent() {
+	all := slices.Clone(m.events)
+
 	m.matchMade()
 	for _, least := range []fit{exact, covered, completes} {
 		m.matchFitting(least)
 	}
+	m.matchWithdrawn(all)
 	m.matchSimilar()
+	m.matchSimilarWithdrawn()
 }
 
 // matchMade finds the events that an earlier import of the same rows has created, by their generated IDs. An event with
@@ -215,9 +241,9 @@ func (m *dayMatcher) matchFitting(least fit) {
 	m.events = slices.DeleteFunc(m.events, func(e *event) bool { return rivals[e] > 0 })
 }
 
-func (p *Plan) refuseContested(w *wish, verb string, e *event) {
+func (p *Plan) refuseContested(w *wish, verb string, e *event, answers ...sheet.Flag) {
 	p.refuseTitle(w, "several "+verb,
-		fmt.Sprintf("several rows %s %s; put its ID in the eventID column of the correct row", verb, e))
+		fmt.Sprintf("several rows %s %s; put its ID in the eventID column of the correct row", verb, e), answers...)
 }
 
 // soleChoices returns the events that are the only choice of some rows, with those rows.
@@ -244,7 +270,7 @@ func (m *dayMatcher) soleChoices(choices func(*wish) []*event) iter.Seq2[*event,
 }
 
 // askForID rejects the row w, because it could refer to any of events.
-func (p *Plan) askForID(w *wish, verb string, events []*event) {
+func (p *Plan) askForID(w *wish, verb string, events []*event, answers ...sheet.Flag) {
 	const listed = 3
 
 	var names []string
@@ -252,7 +278,7 @@ func (p *Plan) askForID(w *wish, verb string, events []*event) {
 		names = append(names, e.String())
 	}
 	p.refuseTitle(w, verb+" several", fmt.Sprintf("the row %s %d events, such as %s; put the ID of the correct "+
-		"one in an eventID column", verb, len(events), strings.Join(names, " and ")))
+		"one in an eventID column", verb, len(events), strings.Join(names, " and ")), answers...)
 }
 
 // matchSimilar decides about the rows that are similar to unclaimed events.
@@ -304,34 +330,33 @@ func (m *dayMatcher) similar(w *wish) []*event {
 func (m *dayMatcher) decideSimilar(w *wish, events []*event, contested bool) {
 	e := events[0]
 	inOtherSlot := !e.Key.ID.IsOwn() && w.slot != 0 && !w.fitsSlot(e)
-	const cannotMove = "an event with a short ID cannot move to another slot"
 
 	switch {
+	case inOtherSlot && len(events) == 1:
+		isAlone := !slices.ContainsFunc(m.rows, func(other *wish) bool { return other != w && other.slot == w.slot })
+		m.refuseTitle(w, "other slot", fmt.Sprintf("this row (%s) is similar to %s, with %d of its seats taken: %s", w, e,
+			e.Booked+e.Held, adviseReplacing(e.Key, m.newKey(w, isAlone))), addAnswer...)
 	case m.options.Similar != Update:
-		choices := "--similar update changes that event, --similar add creates a new one"
-		if inOtherSlot {
-			choices = cannotMove + ", but --similar add creates a new one"
-		}
-		cause := fmt.Sprintf("this row (%s) is similar to %s, with %d of its seats taken: %s", w, e, e.Booked+e.Held, choices)
-
-		kind := moved
-		if len(events) > 1 || contested || inOtherSlot {
-			kind = unmatchable
-		} else if w.title != e.title {
-			kind = retitled
-		}
-		m.Problems.adviseSimilar(m.refuseTitle(w, "similar", cause), kind)
+		m.refuseTitle(w, "similar", fmt.Sprintf("this row (%s) is similar to %s, with %d of its seats taken: --similar update "+
+			"changes that event, --similar add creates a new one", w, e, e.Booked+e.Held), similarAnswers...)
 	case len(events) > 1:
-		m.askForID(w, "is similar to", events)
+		m.askForID(w, "is similar to", events, addAnswer...)
 	case contested:
-		m.refuseContested(w, "are similar to", e)
-	case inOtherSlot:
-		m.refuseTitle(w, "other slot", fmt.Sprintf("this row (%s) is similar to %s, but %s: pass --similar add, "+
-			"and then remove that event with --to the new one", w, e, cannotMove))
+		m.refuseContested(w, "are similar to", e, addAnswer...)
 	default:
 		m.claim(w, e.Key)
 	}
 }
+
+// Neither answer is advised: a wrong update gives guests seats in another show, and a wrong add sells a show twice.
+var (
+	similarAnswers = []sheet.Flag{
+		{Name: FlagSimilar, Value: string(Update), Why: "treats all such rows as the existing events, whose customers keep " +
+			"their seats; if only some of them are, put the IDs of those events in an eventID column"},
+		{Name: FlagSimilar, Value: string(Add), Why: "treats all such rows as other events, and the existing ones stay on sale"},
+	}
+	addAnswer = similarAnswers[1:]
+)
 
 // nameNew gives IDs to the rows that are left.
 func (m *dayMatcher) nameNew() {
@@ -341,13 +366,23 @@ func (m *dayMatcher) nameNew() {
 	}
 
 	for _, w := range m.rows {
-		short := w.shortKey()
-		first, present := m.claims.get(short), m.Plan.events.get(short)
-		mayBeShort := short.Valid() && short.IsShort() && m.prefersShortID(w)
-		if mayBeShort && first == nil && present == nil && wanted[w.slot] == 1 {
-			m.claim(w, short)
-		} else {
-			m.claim(w, m.freeOwnKey(w))
+		m.claim(w, m.newKey(w, wanted[w.slot] == 1))
+	}
+}
+
+// newKey returns the key for a new event of w. isAlone says that no other new row has its slot.
+func (p *Plan) newKey(w *wish, isAlone bool) dems.EventKey {
+	isFree := func(key dems.EventKey) bool { return p.events.get(key) == nil && p.claims.get(key) == nil }
+	if short := w.shortKey(); short.Valid() && short.IsShort() && p.prefersShortID(w) && isAlone && isFree(short) {
+		return short
+	}
+
+	if w.needsSlot() {
+		p.note("an event with a custom ID and no start time is listed in the morning, regardless of its row")
+	}
+	for attempt := 1; ; attempt++ {
+		if key := w.ownKey(attempt); isFree(key) {
+			return key
 		}
 	}
 }
@@ -363,24 +398,6 @@ func (p *Plan) prefersShortID(w *wish) bool {
 
 // needsSlot reports whether only a short ID can say at which time of day the event of w is.
 func (w *wish) needsSlot() bool { return w.start == 0 && w.slot > dems.Morning }
-
-func (m *dayMatcher) freeOwnKey(w *wish) dems.EventKey {
-	if w.needsSlot() {
-		m.note("an event with a custom ID and no start time is listed in the morning, regardless of its row")
-	}
-
-	for attempt := 1; ; attempt++ {
-		key := w.ownKey(attempt)
-		present := m.Plan.events.get(key)
-		if present == nil && m.claims.get(key) == nil {
-			return key
-		}
-
-		if present != nil && m.claims.get(key) == nil {
-			m.note("%s is a new event; %s came from such a row, but has changed since", w.location, present.event())
-		}
-	}
-}
 
 // filter returns the events for which keep is true. Each row is compared with each event of its day, so a plan spends
 // most of its time here. Once the time limit has passed, filter returns nil, and the caller learns why from

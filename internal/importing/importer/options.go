@@ -14,6 +14,8 @@ type Options struct {
 
 	Similar        Similar
 	IDs            IDChoice
+	Closes         ClosesChoice
+	MovesToPast    bool // rows may move existing events into the past
 	ContactChanges ContactChoice
 	Accounts       AccountChoice
 	Cancelled      CancelledChoice
@@ -63,6 +65,19 @@ const (
 	AutoIDs IDChoice = "auto" // a short ID if one is free
 )
 
+// ClosesChoice is the action for the closing time of an event whose start changes. Without it, that time moves along,
+// unless the row has one. If the row repeats it, the import asks.
+type ClosesChoice string
+
+// The choices.
+const (
+	MoveCloses ClosesChoice = "move"
+	KeepCloses ClosesChoice = "keep"
+)
+
+// movePast is the only value of --past.
+const movePast = "move"
+
 // ContactChoice is the action for a contact that has a Conflict. Without it, the contact's rows are problems.
 type ContactChoice string
 
@@ -95,6 +110,8 @@ const (
 const (
 	FlagSimilar     = "similar"
 	FlagIDs         = "ids"
+	FlagCloses      = "closes"
+	FlagPast        = "past"
 	FlagSkipInvalid = "skip-invalid"
 	FlagOverLimit   = "over-limit"
 
@@ -110,7 +127,7 @@ var Flags = []string{
 	sheet.FlagType, sheet.FlagCapacity, sheet.FlagDateOrder, sheet.FlagYear, sheet.FlagColumn, sheet.FlagAddTypes,
 	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid, sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest,
 	sheet.FlagZones, sheet.FlagDoubtful, sheet.FlagTwoYears, FlagOverLimit, sheet.FlagContacts, FlagContactChanges, FlagAccounts,
-	FlagCancelled, FlagRebook,
+	FlagCancelled, FlagRebook, FlagCloses, FlagPast,
 }
 
 // Set applies flag to o. Earlier copies of o are not affected.
@@ -140,6 +157,16 @@ func (o *Options) Set(flag sheet.Flag) error {
 		}
 	case FlagRebook:
 		o.Rebook = true
+	case FlagCloses:
+		o.Closes = ClosesChoice(value)
+		if o.Closes != MoveCloses && o.Closes != KeepCloses {
+			return fmt.Errorf("--closes %q: use move or keep", flag.Value)
+		}
+	case FlagPast:
+		o.MovesToPast = value == movePast
+		if !o.MovesToPast {
+			return fmt.Errorf("--past %q: the only choice is move", flag.Value)
+		}
 	case FlagIDs:
 		o.IDs = IDChoice(value)
 		if o.IDs != OwnIDs && o.IDs != AutoIDs {

@@ -88,7 +88,7 @@ func (p *Plan) indexUnclaimed() {
 	var events []*packedEvent
 	for _, index := range []keyIndex[*packedEvent]{p.events, p.otherTypes} {
 		for _, e := range index {
-			if p.claims.get(e.key) == nil && p.manages(e.key.ID.City) {
+			if !p.isListed(e.key) && p.manages(e.key.ID.City) {
 				events = append(events, e)
 			}
 		}
@@ -149,12 +149,7 @@ func (p *Plan) rejectChangedType(w *wish) {
 			"keep the type %s, or add a new event and then remove the old one, moving its bookings; --similar add creates "+
 			"the new one", w, e, e.Booked+e.Held, e.Key.TypeString())
 
-		problem := p.refuse(&w.target, "eventType", w.key.TypeString(), "other type", cause)
-
-		// A user who has said that these are the same events must not be advised to add them again.
-		if p.options.Similar != Update {
-			p.Problems.adviseSimilar(problem, unmatchable)
-		}
+		p.refuse(&w.target, "eventType", w.key.TypeString(), "other type", cause, addAnswer...)
 		return
 	}
 }

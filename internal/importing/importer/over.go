@@ -12,8 +12,11 @@ import (
 )
 
 // Last season's spreadsheet would bring archived events back, and move this season's events of the same IDs into the
-// past, where the next archive voids their tickets. So a plan warns of the events that are over only because of the
-// import. It leaves out short IDs, because those of the examples and of older programmes are in the past.
+// past, where the next archive voids their tickets. So a plan warns of the former, and asks before the latter. It leaves
+// out short IDs, because those of the examples and of older programmes are in the past.
+
+var movePastFlag = sheet.Flag{Name: FlagPast, Value: movePast,
+	Why: "moves those events into the past, so that the next archive voids their tickets"}
 
 // pastEvents are the events with custom IDs that a plan would put into the past.
 type pastEvents struct {
@@ -53,6 +56,7 @@ type ending struct {
 }
 
 type pastLine struct {
+	index    int
 	location sheet.Location
 	ending
 }
@@ -100,27 +104,36 @@ func (p *Plan) isOver(lastDay dems.Date) bool {
 	return lastDay.Valid() && lastDay.Compare(dems.FirstDayNotOver(p.options.Today)) < 0
 }
 
-// countPast counts the event of a row if the row puts it into the past. present is nil if the event is new.
-func (p *Plan) countPast(location sheet.Location, key dems.EventKey, end ending, present *packedEvent) {
+// countPast counts the event of a row if the row puts it into the past. before has its details, or is nil if it is
+// new. It returns the question if the row moves an existing event there without the user's consent.
+func (p *Plan) countPast(location sheet.Location, key dems.EventKey, end ending, before *dems.Details) *sheet.Problem {
 	if !key.ID.IsOwn() || !p.manages(key.ID.City) {
-		return
+		return nil
 	}
-	if present == nil {
+	if before == nil {
 		if p.isOver(end.lastDay) {
 			p.past.created.add("%s in %s", key, location)
 		}
-		return
+		return nil
 	}
 
-	details := present.view().Details
-	if p.isOver(dems.LastDayOf(key.ID, details)) || details.EndDate.Valid() && !end.replacesEnd {
-		return
+	details := *before
+	if p.isOver(dems.LastDayOf(key.ID, before)) || details.EndDate.Valid() && !end.replacesEnd {
+		return nil
 	}
 
 	details.EndDate = dems.Date{}
-	if p.isOver(cmp.Or(end.lastDay, dems.LastDayOf(key.ID, details))) {
-		p.past.moved.add("%s of %s (%s)", key, details.Date, location)
+	if !p.isOver(cmp.Or(end.lastDay, dems.LastDayOf(key.ID, &details))) {
+		return nil
 	}
+	if p.options.MovesToPast {
+		p.past.moved.add("%s of %s (%s)", key, details.Date, location)
+		return nil
+	}
+
+	return &sheet.Problem{Location: location, Kind: "into the past", Answers: []sheet.Flag{movePastFlag},
+		Cause: fmt.Sprintf("this moves the existing event %s of %s into the past, where archiving voids its tickets; is this "+
+			"the file of an earlier season? If the date is correct, pass %s", key, details.Date, &movePastFlag)}
 }
 
 // seeLine notes a line of NDJSON after which its event may be over.
@@ -140,7 +153,8 @@ func (p *Plan) seeLine(row *sheet.Row) {
 		p.past.lines = make(map[dems.EventKey]pastLine)
 	}
 	earlier := p.past.lines[c.Event]
-	p.past.lines[c.Event] = pastLine{row.Location, ending{cmp.Or(end.lastDay, earlier.lastDay), end.replacesEnd || earlier.replacesEnd}}
+	end = ending{cmp.Or(end.lastDay, earlier.lastDay), end.replacesEnd || earlier.replacesEnd}
+	p.past.lines[c.Event] = pastLine{row.Index, row.Location, end}
 }
 
 // countPastLines compares the lines that seeLine has noted with the events of the cluster.
@@ -170,7 +184,15 @@ func (p *Plan) countPastLines(ctx context.Context, cluster Cluster) error {
 
 	byLine := func(a, b dems.EventKey) int { return lines[a].location.Line - lines[b].location.Line }
 	for _, key := range slices.SortedFunc(maps.Keys(lines), byLine) {
-		p.countPast(lines[key].location, key, lines[key].ending, present.get(key))
+		var before *dems.Details
+		if e := present.get(key); e != nil {
+			before = e.view().Details
+		}
+
+		line := lines[key]
+		if question := p.countPast(line.location, key, line.ending, before); question != nil {
+			p.reject(line.index, question)
+		}
 	}
 	return nil
 }

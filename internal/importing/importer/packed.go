@@ -13,6 +13,7 @@ import (
 type packedEvent struct {
 	key                             dems.EventKey
 	capacity, booked, held, waiting uint32
+	checkedIn                       uint32
 	follows                         bool
 	details                         string // for each that is set: its parameter, the length of its value, and the value
 }
@@ -30,7 +31,7 @@ func pack(view dems.EventView) *packedEvent {
 			packed = append(packed, value...)
 		}
 	}
-	return &packedEvent{view.Key, view.Capacity, view.Booked, view.Held, view.Waiting, view.CapacityFollows, string(packed)}
+	return &packedEvent{view.Key, view.Capacity, view.Booked, view.Held, view.Waiting, view.CheckedIn, view.CapacityFollows, string(packed)}
 }
 
 func (e *packedEvent) eventKey() dems.EventKey { return e.key }
@@ -49,7 +50,7 @@ func (e *packedEvent) view() dems.EventView {
 	}
 	return dems.EventView{
 		Key: e.key, Capacity: e.capacity, CapacityFollows: e.follows, Booked: e.booked, Held: e.held, Waiting: e.waiting,
-		Details: details,
+		CheckedIn: e.checkedIn, Details: details,
 	}
 }
 

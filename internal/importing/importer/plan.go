@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"dems"
 	"dems/internal/importing/sheet"
@@ -56,6 +57,9 @@ type Plan struct {
 	otherTypes keyIndex[*packedEvent]      // the events that have the date or the ID of a row, but not its type
 	unclaimed  map[likeness][]*packedEvent // those of events and otherTypes that no row has claimed
 
+	withdrawn withdrawals
+	location  *time.Location // of the manager's city; see onClocks
+
 	// knownPeople are the flags under which the most rows have generated IDs that the cluster knows, or nil.
 	knownPeople []sheet.Flag
 	imported    *importedGuests
@@ -90,7 +94,8 @@ func newPlan(file *sheet.File, reading *sheet.Reading, options Options) *Plan {
 		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
 		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party), early: newEarlyRows(),
 		otherTypes: make(keyIndex[*packedEvent]), imported: newImportedGuests(),
-		types: ticketTypes{named: make(map[int]dems.TicketTypes), ofLines: make(map[dems.EventKey]dems.TicketTypes)},
+		types:     ticketTypes{named: make(map[int]dems.TicketTypes), ofLines: make(map[dems.EventKey]dems.TicketTypes)},
+		withdrawn: withdrawals{events: make(map[dems.EventKey]bool), removals: make(map[int]dems.EventKey)},
 		halls: halls{
 			named: make(map[int]dems.PlanID), quotas: make(map[int]dems.Categories),
 			layouts: make(map[dems.PlanID]*layout), current: make(map[dems.EventKey]dems.PlanID),
@@ -128,10 +133,10 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 
-	if err := p.matchEvents(); err != nil {
+	if err := p.matchEvents(ctx, cluster); err != nil {
 		return nil, err
 	}
-	p.checkNewEvents()
+	p.checkEvents()
 	if err := p.countPastLines(ctx, cluster); err != nil {
 		return nil, err
 	}
@@ -231,9 +236,6 @@ func (p *Plan) Notes() []string {
 	if warning := p.namesakes.warning(); warning != "" {
 		notes = append(notes, warning)
 	}
-	if p.Problems.similar.isMixed() {
-		notes = append(notes, mixedSimilarNote)
-	}
 	if doubt := p.Doubt(); doubt != "" {
 		return slices.Insert(notes, 0, doubt)
 	}
@@ -298,6 +300,9 @@ func (p *Plan) collect() error {
 		switch {
 		case len(row.Problems) > 0:
 			p.reject(row.Index, row.Problems...)
+			if p.options.SkipInvalid && command.Op == dems.AddEvent && p.file.Format != sheet.NDJSON {
+				p.seeSkippedEvent(row)
+			}
 		case p.file.Format == sheet.NDJSON:
 			p.usedTypes[command.Event.TypeName] = true
 			p.seeLine(row)
@@ -337,7 +342,7 @@ func (p *Plan) seeCancelled(row *sheet.Row) {
 		p.cancelled++
 	}
 	if row.IsWithdrawn && row.Command.Op == dems.AddEvent {
-		p.seeCancelledEvent(row)
+		p.seeSkippedEvent(row)
 	}
 }
 

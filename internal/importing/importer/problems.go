@@ -15,9 +15,8 @@ type Problems struct {
 	Groups  []*Group         // by cause
 	Rows    int              // that have a problem
 
-	groups  map[groupKey]*Group
-	more    int // problems of causes beyond maxGroups
-	similar similarRows
+	groups map[groupKey]*Group
+	more   int // problems of causes beyond maxGroups
 }
 
 type groupKey struct{ column, kind string }

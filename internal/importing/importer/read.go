@@ -44,7 +44,15 @@ type Query struct {
 }
 
 // Days is a range of dates that includes both ends.
-type Days struct{ From, Until dems.Date }
+type Days struct {
+	From, Until dems.Date
+	// Text allows a Cluster to omit the events that a search for it does not find; see dems.Browse.Query.
+	Text string
+}
+
+func (d Days) contains(date dems.Date) bool {
+	return date.Compare(d.From) >= 0 && date.Compare(d.Until) <= 0
+}
 
 func (d Days) with(date dems.Date) Days {
 	if !d.From.Valid() || date.Compare(d.From) < 0 {
@@ -149,6 +157,13 @@ func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 			s.addNamed(&w.target)
 		case !w.named && (w.books() || p.manages(w.city)):
 			s.addUnnamed(w)
+		}
+	}
+	for _, w := range p.withdrawn.rows {
+		if w.named {
+			s.addNamed(&w.target)
+		} else {
+			s.addUnnamed(w.wish)
 		}
 	}
 

@@ -74,12 +74,21 @@ func (t *Tally) refuse(step Step, code, detail string) error {
 // foretell counts each row of a step as if it had succeeded.
 func (t *Tally) foretell(step Step) error {
 	for row := range step.Split() {
-		t.Done(row.Expected, 1)
+		t.succeed(&row, row.Expected, 1)
 		if err := t.listener.Planned(row); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// succeed counts rows of step that have succeeded with outcome.
+func (t *Tally) succeed(step *Step, outcome dems.Outcome, rows int) {
+	if step.Expected == dems.Removed { // unlike a line of NDJSON that removes an event
+		t.Removed += rows
+	} else {
+		t.Done(outcome, rows)
+	}
 }
 
 // count adds reply, the result of step, to the tally.
@@ -90,7 +99,7 @@ func (t *Tally) count(step Step, reply Reply) error {
 	case reply.Code == dems.OK && reply.Replayed && step.Command.Key != "":
 		t.Unchanged += step.Rows()
 	case reply.Code == dems.OK:
-		t.Done(reply.Outcome, step.Rows())
+		t.succeed(&step, reply.Outcome, step.Rows())
 	case reply.Code == dems.AlreadyBooked && step.AcceptsAnyBooking:
 		t.Unchanged++
 	default:

@@ -43,7 +43,7 @@ func (p *Plan) staysSettled(d day, rows []*wish) bool {
 		file: p.file, reading: p.reading, options: p.options, invalid: make([]bool, len(rows)), unclaimed: p.unclaimed,
 		Causes: make(map[int]string), events: make(keyIndex[*packedEvent]), claims: make(keyIndex[*target]),
 	}
-	isUnclaimed := func(e *event) bool { return p.claims.get(e.Key) == nil }
+	isUnclaimed := func(e *event) bool { return !p.isListed(e.Key) }
 	m := &dayMatcher{Plan: next, events: p.filter(unpackAll(p.days[d]), isUnclaimed)}
 
 	var again []*wish

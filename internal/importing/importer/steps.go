@@ -176,6 +176,10 @@ func (p *Plan) stepsOfRows() iter.Seq2[Step, error] {
 
 // schedule adds row to sequence, unless it is nil or left out. It reports whether more steps are wanted.
 func (p *Plan) schedule(row *sheet.Row, sequence *sequencer) bool {
+	if row != nil && row.IsWithdrawn && row.Command.Op == dems.AddEvent {
+		key, removes := p.withdrawn.removals[row.Index]
+		return !removes || sequence.single(p.removalStep(row, key))
+	}
 	if row == nil || row.Cancelled || p.invalid[row.Index] {
 		return true
 	}

@@ -52,8 +52,8 @@ with names or email addresses. Any other table is read as events in the manager'
 
 In a table of events, the eventID column identifies each event. A row without an ID updates the
 event that has the same date, startTime (or slot), title and venue, or creates an event if there is
-no match. An empty cell leaves the existing value unchanged, and rows marked as cancelled are
-skipped.
+no match. An empty cell leaves the existing value unchanged. Rows marked as cancelled create no
+events, and if their events exist, the command asks for --cancelled.
 The other columns are city, eventType, capacity,
 %s.
 
@@ -125,6 +125,9 @@ when uncompressed.`,
 	flags.String(importer.FlagIDs, "",
 		"kind of ID for new events: own (a custom ID, such as TOR:hamlet-0115) or auto (a short ID, such as TORM100519, "+
 			"for a conference, seminar or trade show if one is available); by default, events with titles get custom IDs")
+	flags.String(importer.FlagCloses, "",
+		"what to do if a row changes an event's start but not its closing time: move (that time along) or keep")
+	flags.String(importer.FlagPast, "", "pass move to let rows move existing events into the past, where archiving voids their tickets")
 	flags.Bool(importer.FlagSkipInvalid, false,
 		"skip rows that have problems and import the rest; the exit status is then 1")
 	flags.Bool(importer.FlagOverLimit, false, "exempt orders from seatsPerCustomer (managers only)")
@@ -196,6 +199,8 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 	}
 
 	options.HidesNames = !p.ShowsNames(p.Stdout) || !p.ShowsNames(p.Stderr) // the notes can go to both
+	confirmsPast := !j.dryRun && !j.yes && !options.MovesToPast && cli.IsTerminal(p.Stdin)
+	options.MovesToPast = options.MovesToPast || j.yes || confirmsPast
 	if err := j.prepare(ctx, options); err != nil {
 		return err
 	}
@@ -207,7 +212,7 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 	}
 	j.showColumns(p, j.plan.Tables())
 
-	if over := j.plan.Over(); over > 0 && !j.dryRun && !j.yes && cli.IsTerminal(p.Stdin) {
+	if over := j.plan.Over(); over > 0 && confirmsPast {
 		if err := p.Confirm(ctx, fmt.Sprintf("Import the file, even though it "+
 			"puts %s in the past?", cli.Count(over, "event"))); err != nil {
 			return err

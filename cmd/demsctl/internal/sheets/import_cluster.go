@@ -38,7 +38,8 @@ func (c importCluster) Read(ctx context.Context, query importer.Query, each func
 	for city, days := range query.Days {
 		since, err := c.lastChangeIn(ctx, city)
 		if err == nil {
-			err = browsePages(ctx, c.api, dems.Browse{City: city, From: days.From, Until: days.Until}, since, knownOnly(each))
+			wanted := dems.Browse{City: city, From: days.From, Until: days.Until, Query: days.Text}
+			err = browsePages(ctx, c.api, wanted, since, knownOnly(each))
 		}
 		if err != nil {
 			return err

@@ -140,7 +140,7 @@ func (r *importReport) describeChanges(step *importer.Step) string {
 }
 
 func showValue(p dems.Parameter, text string) string {
-	if text != "" && p != dems.ParamCapacity && field.Of(p).Kind == field.Text {
+	if text != "" && field.Of(p) != nil && field.Of(p).Kind == field.Text {
 		return strconv.Quote(text)
 	}
 	return text
@@ -244,7 +244,7 @@ func describeCounts(t importer.Counts) string {
 		count int
 		word  string
 	}{
-		{t.Created, "created"}, {t.Updated, "updated"}, {t.Booked, "booked"}, {t.Other, "done"},
+		{t.Created, "created"}, {t.Updated, "updated"}, {t.Booked, "booked"}, {t.Other, "done"}, {t.Removed, "removed"},
 		{t.Unchanged, "unchanged"}, {t.Refused, "refused"},
 		{t.Cancelled, "cancelled and skipped"}, {t.Unchosen, "not chosen"}, {t.Invalid, "invalid and skipped"},
 	} {
@@ -276,7 +276,7 @@ func outputError(err error) error {
 }
 
 // plannedVerbs say what a dry run would do.
-var plannedVerbs = map[dems.Outcome]string{dems.Created: "create", dems.Updated: "update", dems.Booked: "book"}
+var plannedVerbs = map[dems.Outcome]string{dems.Created: "create", dems.Updated: "update", dems.Booked: "book", dems.Removed: "remove"}
 
 // dayCache caches the most recently formatted date, because all the rows of a guest list have the same one.
 type dayCache struct {

@@ -23,7 +23,7 @@ func (s *session) Read(ctx context.Context, query importer.Query, each func(dems
 	for city, days := range query.Days {
 		since, err := s.lastChangeIn(ctx, city)
 		if err == nil {
-			err = s.browse(ctx, dems.Browse{City: city, From: days.From, Until: days.Until}, since, each)
+			err = s.browse(ctx, dems.Browse{City: city, From: days.From, Until: days.Until, Query: days.Text}, since, each)
 		}
 		if err != nil {
 			return err

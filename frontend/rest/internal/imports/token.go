@@ -47,6 +47,7 @@ var laterParameters = []string{
 	sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest, sheet.FlagZones, sheet.FlagTwoYears, importer.FlagOverLimit,
 	sheet.FlagContacts, importer.FlagContactChanges, importer.FlagAccounts, importer.FlagCancelled, importer.FlagRebook,
 	sheet.FlagDoubtful,
+	importer.FlagCloses, importer.FlagPast,
 }
 
 // inputDigest returns the digest of user, the options in query, and file. It excludes the parameter plan, which only
