@@ -15,6 +15,7 @@ const (
 	QueueMail         // adds a manager's messages to the outbox
 	SpendProofs       // ends the sign-in codes and links of an account's address
 	RenewOffer        // gives a guest time to answer an offer whose email is about to be sent late
+	LinkGuests        // stores links in the GuestRecord of an event
 	internalOpsEnd
 )
 
@@ -25,6 +26,7 @@ var internalDescriptions = [internalOpsEnd - firstInternalOp]Description{
 	EraseContact - firstInternalOp:      {Name: "eraseContact", Effect: Removes, Level: 10},
 	AddAccount - firstInternalOp:        {Name: "addAccount", Effect: Adds, Level: 10},
 	MarkUndeliverable - firstInternalOp: {Name: "markUndeliverable", Effect: Changes, Level: 10},
+	LinkGuests - firstInternalOp:        {Name: "linkGuests", Effect: Adds, Level: 11},
 
 	// The outbox is bounded, and only a write empties it. These effects let guests get their mail while a disk is nearly full.
 	WriteOutbox - firstInternalOp: {Name: "writeOutbox", Effect: Removes, Level: 10},

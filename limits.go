@@ -47,6 +47,10 @@ const (
 	MaxEmailBytes       = 254
 	// MaxFoundContacts is the maximum number of contacts that a search for a text returns.
 	MaxFoundContacts = 100
+	// MaxGuestKeys is the maximum number of hashes that one request can have keyed. They take about 1 MB.
+	MaxGuestKeys = 50_000
+	// MaxGuestLinks is the maximum number of links that the managers of one city can store in a GuestRecord.
+	MaxGuestLinks = 100_000
 	// MaxDoorTickets is the maximum number of tickets in a DoorList. A list of that size is about 2.5 MB compressed.
 	MaxDoorTickets = 100_000
 	// ScanTolerance is by how much a scan must precede another one to count as earlier, because the clocks of door

@@ -145,6 +145,8 @@ const (
 	// OutboxQuery asks for the OutboxView of Query.Outbox. OutboxListQuery does the same at a common index.
 	OutboxQuery     QueryKind = 16
 	OutboxListQuery QueryKind = 17
+	// GuestQuery asks for the GuestPage of Query.Guests. It requires feature level 11.
+	GuestQuery QueryKind = 18
 )
 
 // Meets reports whether the nodes try to answer queries of kind k at the same log index, so that a majority agrees even
@@ -173,6 +175,7 @@ type Query struct {
 
 	Contacts *ContactSearch // if Kind.ReadsContacts; must not be modified
 	Outbox   *OutboxSearch  // if Kind.ReadsOutbox; must not be modified
+	Guests   *GuestSearch   // GuestQuery only; must not be modified
 	// From depends on Kind. For an IncidentsQuery, it is the lowest Incident.Sequence to return. For a BrowseQuery, it
 	// is the index at which other nodes have answered this query, which helps this node to choose the same view of the
 	// events. It is 0 on the first attempt.

@@ -45,7 +45,7 @@ type writeCalls interface {
 }
 
 // readCalls return what a majority has confirmed. Their errors are those of Do, except Indeterminate. Callers check
-// that their user may see a door list, contacts or the outbox.
+// that their user may see a door list, contacts, the outbox or a guest record.
 type readCalls interface {
 	// Read executes a command that changes nothing.
 	Read(ctx context.Context, command dems.Command) (Reply, error)
@@ -72,6 +72,8 @@ type readCalls interface {
 	Contacts(ctx context.Context, search cluster.ContactSearch) (cluster.FoundContacts, Reply, error)
 	// Outbox returns the part of the outbox that search selects.
 	Outbox(ctx context.Context, search cluster.OutboxSearch) (cluster.OutboxView, error)
+	// Guests returns a page of an event's guest record, or the secret for the IDs of imported guests.
+	Guests(ctx context.Context, search cluster.GuestSearch) (cluster.GuestPage, error)
 	// Catalogue returns the event types, the time zones and the settings, but not the cities. The result includes every
 	// change that any front end acknowledged before the call, so each call reads from the nodes.
 	Catalogue(ctx context.Context) (dems.Catalogue, error)

@@ -225,6 +225,9 @@ func (e *event) hash() hash {
 	if e.follows {
 		seats |= 1 << 63
 	}
+	if e.isRecorded {
+		seats |= 1 << 62
+	}
 	// Only events at level 1 have no revision. That level does not hash the fields that later levels have added.
 	if e.revision == 0 {
 		return hashOf(eventSeed, e.tag, seats, e.version)

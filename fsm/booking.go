@@ -156,5 +156,6 @@ func (m *Machine) removeSeats(g *seatGroup) {
 		m.unhold(g.event, g.hold)
 	} else {
 		m.unbook(g)
+		m.noteIfLeft(g)
 	}
 }

@@ -167,6 +167,7 @@ func (m *Machine) eraseContact(command *dems.Command, c *contact, before dems.Da
 
 	m.setContact(c.id(), nil)
 	m.readdressMail(c.id(), "")
+	m.noteErased(c.id())
 	if feature.Has(m.Level(), feature.ErasedWaits) {
 		m.endWaitsAndOffers(command)
 	}

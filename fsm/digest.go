@@ -97,6 +97,8 @@ const (
 	outboxRecordSeed
 	proofCutoffSeed
 	unsentOfferSeed
+	guestSecretSeed
+	guestMarkSeed
 )
 
 // seedFor combines kind, which is one of the seeds above, with number, such as the tag of a record's owner. The hash of
@@ -268,6 +270,7 @@ func (s *state) sums(p *pace) (cities []sum, common sum) {
 	common.addSum(s.contacts.recompute(p))
 	common.addSum(s.cutoffs.recompute(p))
 	common.addSum(s.outbox.recompute(p))
+	common.addSum(s.guestRecords.recompute(p))
 	common.addSum(s.registry.recompute())
 	common.addSum(s.sessions.recompute())
 	common.addSum(s.keys.recompute(p))

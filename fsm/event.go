@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/fsm/internal/packed"
+	"dems/internal/feature"
 )
 
 // eventTable gives each event a small number, by which customers, event indexes and timers refer to it. Numbers and
@@ -40,6 +41,8 @@ type event struct {
 	seating  *eventSeating       // nil without a plan
 	types    *seatTypes          // nil while no seat has a ticket type
 	dayEnded packed.Uint48       // when everybody was last checked out, in Unix milliseconds; from level 11 on
+
+	isRecorded bool // it was created at level 11 or later, so its guest record is complete
 
 	// The remaining fields are derived from those above.
 
@@ -97,6 +100,7 @@ func (m *Machine) addEvent(state *cityState, key dems.EventKey) *event {
 	}
 
 	added := &event{position: position{key: key}, tag: eventTag(key), generation: m.pictures}
+	added.isRecorded = feature.Has(m.Level(), feature.GuestRecords)
 	added.number = m.events.Add(added)
 	m.touchMembership(state, key).byID.Add(m.events.hashOf(key.ID), added.number)
 	return added
@@ -142,6 +146,7 @@ func (m *Machine) dropEvent(state *cityState, dropped *event) {
 	state.sum.removeSum(dropped.typesSum(nil))
 	m.dropDetails(state, dropped)
 	m.timers.removeList(dropped)
+	m.dropGuestRecord(dropped)
 
 	from := m.touchMembership(state, dropped.key)
 	from.unlist(m.events.listingsOf(dropped, m.endRule()))

@@ -5,9 +5,9 @@ import (
 	"dems/cluster"
 )
 
-// An internal operation is a write to the contacts or the outbox. Only front ends can build one. Its parameters are
-// encoded in command.Payload, and may include personal data, so it is not recorded in the history. A command that a
-// front end sends on its own behalf has no user.
+// An internal operation is a write to the contacts, the outbox or a guest record. Only front ends can build one. Its
+// parameters are encoded in command.Payload, and may include personal data, so it is not recorded in the history. A
+// command that a front end sends on its own behalf has no user.
 
 // checkInternal checks the user and the idempotency key of an internal command, in place of Machine.check. The function
 // that executes the operation decodes and checks the payload.
@@ -35,6 +35,8 @@ func (m *Machine) operateInternal(command *dems.Command, result *dems.Result) de
 		return m.writeOutbox(command, result)
 	case dems.QueueMail:
 		return m.queueMail(command, result)
+	case dems.LinkGuests:
+		return m.linkGuests(command)
 	case dems.RenewOffer:
 		return m.renewOffer(command, result)
 	}

@@ -34,6 +34,9 @@ func (m *Machine) CheckInvariants() error {
 	if err := m.checkOutbox(); err != nil {
 		return err
 	}
+	if err := m.checkGuests(); err != nil {
+		return err
+	}
 	if err := m.checkHistory(); err != nil {
 		return err
 	}

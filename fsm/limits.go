@@ -14,6 +14,7 @@ type limits struct {
 	incidents     int
 	revocations   int
 	waitingMail   int
+	guestLinks    int // of one city at one event
 	// resultBytes is the size of a batch's results beyond which further commands are rejected as
 	// unavailable. It keeps replies within what the transport carries. The same bound on the batch's
 	// facts keeps segments below cluster.MaxSealedBytes.
@@ -54,6 +55,7 @@ func defaultLimits() limits {
 		incidents:         cluster.MaxIncidents,
 		revocations:       cluster.MaxRevocations,
 		waitingMail:       cluster.MaxWaitingMail,
+		guestLinks:        dems.MaxGuestLinks,
 		resultBytes:       16 << 20,
 		storedResultBytes: 64 << 20,
 		keyBytes:          512 << 20,

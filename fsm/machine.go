@@ -101,6 +101,7 @@ type Record struct {
 func New(cities dems.Cities) *Machine {
 	m := &Machine{limits: defaultLimits(), timers: newTimers()}
 	m.catalogue = newCatalogue()
+	m.guestRecords = newGuestTable()
 	m.beginWith(cities)
 	return m
 }

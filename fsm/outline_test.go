@@ -28,7 +28,7 @@ func expectOutline(t testing.TB, data []byte, cities dems.Cities) {
 func machinesOfEachKind(t *testing.T) []*Machine {
 	return []*Machine{
 		smallMachine(t), level2Machine(t), level3Machine(t), orderMachine(t), hallMachine(t), typedMachine(t),
-		contactMachine(t), outboxMachine(t), unsentOfferMachine(t),
+		contactMachine(t), outboxMachine(t), unsentOfferMachine(t), guestMachine(t),
 	}
 }
 

@@ -23,7 +23,7 @@ const usualAnswerBytes = 64
 //   - a list: the last entry that touched an event of the type
 //   - what a removal would do: the last entry that touched any event or the catalogue, or that brought a time
 //   - a search for tickets: the last entry that touched any event or contact, the catalogue or the keys of ticket codes
-//   - contacts, the outbox: see findContacts and viewOutbox
+//   - contacts, the outbox, a guest record: see findContacts, viewOutbox and findGuests
 //   - a door list: the last entry that touched its event, the catalogue or the keys of ticket codes
 //   - the registry, the catalogue: its last change
 //   - the incidents, the revocations: the last one
@@ -63,6 +63,9 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 	case cluster.OutboxQuery, cluster.OutboxListQuery:
 		view, version := m.viewOutbox(q.Outbox)
 		return cluster.Answer{Version: version, Result: cluster.Append(nil, &view, cluster.OutboxViewFields)}
+	case cluster.GuestQuery:
+		page, version := m.findGuests(q.Guests)
+		return cluster.Answer{Version: version, Result: cluster.Append(nil, &page, cluster.GuestPageFields)}
 	case cluster.DoorListQuery:
 		list := m.doorList(q.Command.Event, m.pace)
 		return cluster.Answer{Version: list.Version, Result: cluster.AppendDoorList(nil, &list)}

@@ -30,6 +30,7 @@ func (m *Machine) Snapshot() *Snapshot {
 	s.contacts = m.contacts.records()
 	s.cutoffs = m.cutoffs.copy()
 	s.outbox = m.outbox.copy()
+	s.guestRecords = m.guestRecords.copy()
 	s.keys, s.sessions.open = m.keys.copy(), slices.Clone(m.sessions.open)
 	s.registry.nodes, s.registry.frontEnds = slices.Clone(m.registry.nodes), slices.Clone(m.registry.frontEnds)
 	s.cluster.statuses, s.cluster.verdicts = slices.Clone(m.cluster.statuses), slices.Clone(m.cluster.verdicts)
@@ -111,6 +112,8 @@ const (
 
 	proofCutoffBlock // this and the following are of level 11
 	unsentOfferBlock
+	guestSecretBlock
+	guestMarkBlock
 	blockKindCount
 )
 
@@ -181,4 +184,5 @@ func writeBlocks(out *snapshotWriter, m *state) {
 	out.writeOutbox(&m.outbox)
 	out.writeCutoffs(&m.cutoffs)
 	out.writeUnsentOffers(&m.outbox)
+	out.writeGuests(&m.guestRecords)
 }

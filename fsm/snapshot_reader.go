@@ -95,6 +95,8 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 		outboxRecordBlock:      in.takeOutboxRecord,
 		proofCutoffBlock:       in.takeCutoff,
 		unsentOfferBlock:       in.takeUnsentOffer,
+		guestSecretBlock:       in.takeGuestSecret,
+		guestMarkBlock:         in.takeGuestMark,
 	}
 	return in
 }

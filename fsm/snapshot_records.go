@@ -39,23 +39,25 @@ func eventFields(c *cluster.Codec, e *event, bookings *uint64, level cluster.Lev
 		c.Uint(&e.scheduleVersion)
 	}
 	c.Uint(&e.version)
-	taggedTimeFields(c, &e.dayEnded, level)
+	if feature.Has(level, feature.OrderedScans) {
+		const recordedTag cluster.Tag = 2
+		list := c.Tagged()
+		taggedTimeField(c, &list, &e.dayEnded)
+		if list.Field(recordedTag, e.isRecorded) && c.Reading() {
+			e.isRecorded = true
+		}
+		list.End()
+	}
 	c.Uint(bookings)
 }
 
-// taggedTimeFields encodes the tagged list of an event or a check-in, whose only field is a time that orders late scans.
-func taggedTimeFields(c *cluster.Codec, at *packed.Uint48, level cluster.Level) {
-	if !feature.Has(level, feature.OrderedScans) {
-		return
-	}
-
+// taggedTimeField encodes the first field in the tagged list of an event or a check-in: a time that orders late scans.
+func taggedTimeField(c *cluster.Codec, list *cluster.TaggedList, at *packed.Uint48) {
 	const timeTag cluster.Tag = 1
-	list := c.Tagged()
 	if list.Field(timeTag, at.Value() != 0) {
 		uint48Fields(c, at)
 		c.Check(at.Value() != 0, "an empty time")
 	}
-	list.End()
 }
 
 // bookingRecord is one ticket of the event before it.
@@ -284,7 +286,11 @@ type checkInRecord struct {
 func checkInFields(c *cluster.Codec, r *checkInRecord, level cluster.Level) {
 	c.Event(&r.event)
 	c.Uint(&r.ticket)
-	taggedTimeFields(c, &r.passed, level)
+	if feature.Has(level, feature.OrderedScans) {
+		list := c.Tagged()
+		taggedTimeField(c, &list, &r.passed)
+		list.End()
+	}
 	uint48Fields(c, &r.time)
 	c.User(&r.by)
 	if feature.Has(level, feature.Tickets) {

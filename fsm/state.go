@@ -12,28 +12,29 @@ import (
 // between open and close: open subtracts its old hash and copies it if a snapshot shares it, close adds
 // the new hash.
 type state struct {
-	cities      dems.Cities
-	index       uint64      // last applied entry; during Apply, the one being applied
-	clock       uint64      // largest time of any command so far, in Unix milliseconds
-	lastBooking uint64      // number of the newest booking; bookings are numbered in order
-	states      []cityState // one for each of the cities, in their order
-	events      eventTable
-	customers   customerTable
-	orders      orderTable
-	contacts    contactTable
-	cutoffs     cutoffTable
-	outbox      outboxTable
-	codes       codeKeys
-	catalogue   catalogue
-	plans       []drawnPlan // by ID; shared with snapshots and pictures, so never changed in place
-	registry    registry
-	sessions    sessionTable
-	keys        keyTable
-	cluster     membership
-	revocations revocations
-	topology    cluster.Topology
-	history     cluster.History
-	failures    []failure // oldest first; shared with snapshots, so only appended to and cut
+	cities       dems.Cities
+	index        uint64      // last applied entry; during Apply, the one being applied
+	clock        uint64      // largest time of any command so far, in Unix milliseconds
+	lastBooking  uint64      // number of the newest booking; bookings are numbered in order
+	states       []cityState // one for each of the cities, in their order
+	events       eventTable
+	customers    customerTable
+	orders       orderTable
+	contacts     contactTable
+	cutoffs      cutoffTable
+	outbox       outboxTable
+	guestRecords guestTable
+	codes        codeKeys
+	catalogue    catalogue
+	plans        []drawnPlan // by ID; shared with snapshots and pictures, so never changed in place
+	registry     registry
+	sessions     sessionTable
+	keys         keyTable
+	cluster      membership
+	revocations  revocations
+	topology     cluster.Topology
+	history      cluster.History
+	failures     []failure // oldest first; shared with snapshots, so only appended to and cut
 
 	// These are zero below level 2.
 	lastRevision   uint64 // of any event, so none is used twice

@@ -80,6 +80,7 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 		done, refused = m.raise(change)
 		if refused == "" {
 			m.completeCodeKey(change)
+			m.ensureGuestSecret()
 		}
 	case cluster.PutNode:
 		done, refused = m.putNode(change.Node, change.Address)

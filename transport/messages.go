@@ -144,7 +144,7 @@ func kindSent(query *cluster.Query) cluster.QueryKind {
 
 func queryFields(c *cluster.Codec, query *cluster.Query) {
 	sent := kindSent(query)
-	cluster.Integer(c, &sent, int(cluster.OutboxListQuery))
+	cluster.Integer(c, &sent, int(cluster.GuestQuery))
 
 	kind := sent
 	if sent == searchQuery || sent >= ownBrowseQuery && sent <= onSaleQuery {
@@ -167,6 +167,8 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 		cluster.ContactSearchFields(c, &query.Contacts)
 	case cluster.OutboxQuery, cluster.OutboxListQuery:
 		cluster.OutboxSearchFields(c, &query.Outbox)
+	case cluster.GuestQuery:
+		cluster.GuestSearchFields(c, &query.Guests)
 	case cluster.DoorListQuery:
 		c.Event(&query.Command.Event)
 	case cluster.IncidentsQuery:

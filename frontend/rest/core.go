@@ -30,6 +30,7 @@ type Cluster interface {
 	DoorList(ctx context.Context, event dems.EventKey) (cluster.DoorList, frontend.Reply, error)
 	Contacts(ctx context.Context, search cluster.ContactSearch) (cluster.FoundContacts, frontend.Reply, error)
 	Outbox(ctx context.Context, search cluster.OutboxSearch) (cluster.OutboxView, error)
+	Guests(ctx context.Context, search cluster.GuestSearch) (cluster.GuestPage, error)
 
 	// The history and backups.
 	Changes(ctx context.Context, query frontend.ChangesQuery) (frontend.ChangePage, error)

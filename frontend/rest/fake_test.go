@@ -154,6 +154,11 @@ func (f *restFake) Outbox(context.Context, cluster.OutboxSearch) (cluster.Outbox
 	return cluster.OutboxView{Head: cluster.OutboxHead{Mode: cluster.OutboxRunning}}, nil
 }
 
+func (f *restFake) Guests(context.Context, cluster.GuestSearch) (cluster.GuestPage, error) {
+	f.called("Guests")
+	return cluster.GuestPage{}, nil
+}
+
 // ReadUnlogged finds an event that has not finished.
 func (f *restFake) ReadUnlogged(_ context.Context, command dems.Command) (dems.Result, error) {
 	f.called("ReadUnlogged")
@@ -538,6 +543,11 @@ var validCalls = withExamples(map[string]call{
 		body: "eventID,eventType,capacity\nTORM100519,seminar,3\n"},
 	"findAccounts": {method: "POST", target: "/v1/import/accounts", user: "TORM2345", contentType: "text/plain", body: "zoe@example.org\n"},
 	"previewPlan":  {method: "POST", target: "/v1/import/plan", user: "TORM2345", contentType: "text/csv", body: "row,places\nA,1-8\n"},
+
+	"keyGuests":      {method: "POST", target: "/v1/import/guest-keys", user: "TORM2345", body: `{"keys":["00000000000000a7"]}`},
+	"getGuestRecord": {method: "POST", target: "/v1/import/guest-record", user: "TORM2345", body: `{"event":"seminar/TORM100519"}`},
+	"linkGuests": {method: "POST", target: "/v1/import/guest-links", user: "TORM2345",
+		body: `{"event":"seminar/TORM100519","links":[{"key":"00000000000000a7","customerID":"MTLC0001"}]}`},
 
 	"writeWorkbook": {method: "POST", target: "/v1/workbooks", user: "TORM2345", contentType: "application/x-ndjson", body: `["Name"]`},
 	// The parameter plan is the token from a preview; see internal/imports/token.go. Its middle part is the digest of

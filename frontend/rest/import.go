@@ -25,7 +25,7 @@ type importRoutes struct {
 	deadline      time.Duration
 }
 
-// routes returns the routes that take a spreadsheet, its addresses, or the rows for one.
+// routes returns the routes that take a spreadsheet, its addresses or guests, or the rows for one.
 func (i *importRoutes) routes() []route {
 	uploads := limits{admission.Uploads}
 	return []route{
@@ -37,6 +37,12 @@ func (i *importRoutes) routes() []route {
 			parameters: imports.HallParameters, repeatable: imports.Repeatable, serve: i.previewHall},
 		{method: http.MethodPost, path: "/v1/import/accounts", may: managers, file: true, stream: true, limits: uploads,
 			personal: true, audited: true, serve: i.findAccounts},
+		{method: http.MethodPost, path: "/v1/import/guest-keys", may: managers, file: true, stream: true, limits: uploads,
+			personal: true, serve: i.keyGuests},
+		{method: http.MethodPost, path: "/v1/import/guest-record", may: managers, file: true, stream: true, limits: uploads,
+			personal: true, serve: i.guestRecord},
+		{method: http.MethodPost, path: "/v1/import/guest-links", may: managers, file: true, stream: true, limits: uploads,
+			personal: true, serve: i.linkGuests},
 		{method: http.MethodPost, path: workbooksPath, may: managers, file: true, stream: true, limits: uploads,
 			personal: true, serve: i.writeWorkbook},
 	}
@@ -56,6 +62,18 @@ func (i *importRoutes) previewHall(ctx context.Context, x *exchange) error {
 
 func (i *importRoutes) findAccounts(ctx context.Context, x *exchange) error {
 	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.FindAccounts(ctx, request) })
+}
+
+func (i *importRoutes) keyGuests(ctx context.Context, x *exchange) error {
+	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.KeyGuests(ctx, request) })
+}
+
+func (i *importRoutes) guestRecord(ctx context.Context, x *exchange) error {
+	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.GuestRecord(ctx, request) })
+}
+
+func (i *importRoutes) linkGuests(ctx context.Context, x *exchange) error {
+	return i.serve(ctx, x, func(request imports.Request) (any, error) { return struct{}{}, i.server.LinkGuests(ctx, request) })
 }
 
 func (i *importRoutes) writeWorkbook(ctx context.Context, x *exchange) error {

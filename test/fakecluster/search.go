@@ -6,6 +6,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/feature"
 )
 
 // SearchTickets implements rest.Cluster.
@@ -38,6 +39,19 @@ func (c *Cluster) Outbox(_ context.Context, search cluster.OutboxSearch) (cluste
 		return cluster.OutboxView{}, err
 	}
 	return cluster.DecodeOutboxView(c.machine.Query(&cluster.Query{Kind: cluster.OutboxQuery, Outbox: &search}).Result)
+}
+
+// Guests implements rest.Cluster.
+func (c *Cluster) Guests(_ context.Context, search cluster.GuestSearch) (cluster.GuestPage, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.failureLocked(); err != nil {
+		return cluster.GuestPage{}, err
+	}
+	if err := c.requireLocked(cluster.Level(feature.GuestRecords.Level())); err != nil {
+		return cluster.GuestPage{}, err
+	}
+	return cluster.DecodeGuestPage(c.machine.Query(&cluster.Query{Kind: cluster.GuestQuery, Guests: &search}).Result)
 }
 
 // ReadUnlogged implements rest.Cluster.

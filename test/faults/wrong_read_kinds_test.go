@@ -29,6 +29,7 @@ var bugOfKind = map[string]string{
 	"ContactListQuery": queryBug(cluster.ContactListQuery),
 	"OutboxQuery":      queryBug(cluster.OutboxQuery),
 	"OutboxListQuery":  queryBug(cluster.OutboxListQuery),
+	"GuestQuery":       queryBug(cluster.GuestQuery),
 
 	"BrowseEvents": browseBug(dems.BrowseEvents),
 	"BrowsePlans":  browseBug(dems.BrowsePlans),

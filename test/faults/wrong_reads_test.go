@@ -80,6 +80,9 @@ var wrongReads = map[string]wrongRead{
 	"contact search": {bug: queryBug(cluster.ContactListQuery), path: "/v1/contact-searches", body: `{"text":"zoe"}`, want: noMore},
 	"outbox":         {bug: queryBug(cluster.OutboxQuery), path: "/v1/mail", want: `"state":"off"`},
 	"large audience": {bug: queryBug(cluster.OutboxListQuery), path: conferencePath + "/audience", want: `"unreachable":300`},
+	"guest record": {
+		bug: queryBug(cluster.GuestQuery), path: "/v1/import/guest-record", body: `{"event":"conference/TOR:c0"}`, want: `"left":[]`,
+	},
 
 	"registry":    {bug: queryBug(cluster.RegistryQuery), path: "/v1/registry", want: "fe1", byOperator: true},
 	"catalogue":   {bug: queryBug(cluster.CatalogueQuery), path: "/v1/settings", want: `"offlineDoors":true`},

@@ -242,6 +242,11 @@ func wrongAnswer(kind cluster.QueryKind, right []byte, node cluster.NodeID) []by
 	if kind.ReadsOutbox() {
 		return cluster.Append(nil, &cluster.OutboxView{Head: cluster.OutboxHead{Data: string(node)}}, cluster.OutboxViewFields)
 	}
+	if kind == cluster.GuestQuery {
+		var invented cluster.GuestPage
+		copy(invented.Secret[:], node)
+		return cluster.Append(nil, &invented, cluster.GuestPageFields)
+	}
 	if kind == cluster.DoorListQuery {
 		list, _ := cluster.DecodeDoorList(right)
 		return cluster.AppendDoorList(nil, &cluster.DoorList{Code: wrongResult(&dems.Result{Code: list.Code}, node).Code})

@@ -129,6 +129,9 @@ func nameOf(q *cluster.Query) string {
 	if q.Contacts != nil {
 		parameters = cluster.Append(parameters, &q.Contacts, cluster.ContactSearchFields)
 	}
+	if q.Guests != nil {
+		parameters = cluster.Append(parameters, &q.Guests, cluster.GuestSearchFields)
+	}
 	if q.Kind == cluster.DoorListQuery { // it has no operation, so CommandFields has omitted its event
 		parameters = q.Command.Event.AppendText(parameters)
 	}

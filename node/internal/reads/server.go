@@ -100,7 +100,7 @@ func checkQueries(queries []cluster.Query) error {
 	for i := range queries {
 		switch q := &queries[i]; {
 		case !isKnown(q.Kind), q.Kind == cluster.TicketQuery && q.Search == nil, q.Kind.ReadsContacts() && q.Contacts == nil,
-			q.Kind.ReadsOutbox() && q.Outbox == nil:
+			q.Kind.ReadsOutbox() && q.Outbox == nil, q.Kind == cluster.GuestQuery && q.Guests == nil:
 			return fmt.Errorf("query %d is of an unknown kind", i)
 		case q.Command.Op.Mutates():
 			return fmt.Errorf("query %d is no read but %s", i, q.Command.Op)
@@ -111,7 +111,8 @@ func checkQueries(queries []cluster.Query) error {
 
 func isKnown(kind cluster.QueryKind) bool {
 	return kind >= cluster.OperationQuery && kind <= cluster.ListQuery || kind == cluster.CatalogueQuery ||
-		kind == cluster.TicketQuery || kind == cluster.DoorListQuery || kind.ReadsContacts() || kind.ReadsOutbox()
+		kind == cluster.TicketQuery || kind == cluster.DoorListQuery || kind.ReadsContacts() || kind.ReadsOutbox() ||
+		kind == cluster.GuestQuery
 }
 
 // record writes the reads of a to the cities' logs of reads, if their queries ask for that. Each record has the index

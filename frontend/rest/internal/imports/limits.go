@@ -29,6 +29,8 @@ const (
 	maxKeptBytes = 32 << 20
 	// commandsAtOnce is how many commands are passed to the cluster together. It is the size of a batch.
 	commandsAtOnce = 512
+	// changesAtOnce is the size of a page of the history. It is the most that the front end holds without scanning twice.
+	changesAtOnce = 256
 	// addressesAtOnce is how many addresses are looked up concurrently. They fill half of a request to a node, which
 	// leaves room for other reads.
 	addressesAtOnce = cluster.MaxQueries / 2

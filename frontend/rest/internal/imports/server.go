@@ -26,6 +26,7 @@ type Cluster interface {
 	batch.Cluster
 	Read(ctx context.Context, command dems.Command) (frontend.Reply, error)
 	Contacts(ctx context.Context, search cluster.ContactSearch) (cluster.FoundContacts, frontend.Reply, error)
+	Guests(ctx context.Context, search cluster.GuestSearch) (cluster.GuestPage, error)
 	Changes(ctx context.Context, query frontend.ChangesQuery) (frontend.ChangePage, error)
 	Export(ctx context.Context, city dems.City, begin func(frontend.Export) (io.Writer, error)) error
 }
