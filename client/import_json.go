@@ -63,6 +63,7 @@ type ImportPreview struct {
 
 	HeaderProblems []ImportProblem  `json:"headerProblems"` // if there are any, no rows were read
 	Problems       []ImportProblems `json:"problems"`       // grouped by cause
+	Questions      []ImportQuestion `json:"questions"`      // including those that arise after others are answered
 	Advice         []ImportAdvice   `json:"advice"`
 	Trial          *ImportTrial     `json:"trial"` // nil if there is a Plan or no advice, or if the columns are unclear
 
@@ -111,21 +112,31 @@ type ImportTable struct {
 	Rows     int            `json:"rows"`
 	Bookings bool           `json:"bookings"` // true if the table contains bookings, false if it contains events
 	Columns  []ImportColumn `json:"columns"`
-
-	Questions []ImportQuestion `json:"questions,omitzero"` // only with Spreadsheet.Contacts
 }
 
-// ImportQuestion asks which columns contain the guests' names or addresses, because several compete, or because none was
-// recognised. It doesn't prevent the import. To answer it, add KEY=MEANING to Spreadsheet.Columns for each key of one answer.
+// ImportQuestion is a decision that is needed before a file can be imported. To answer it, request another preview with the
+// options of one of its answers.
 type ImportQuestion struct {
-	Meaning string         `json:"meaning"` // "guestName" or "email"
-	Answers []ImportAnswer `json:"answers"`
+	ID       string          `json:"id"` // what the answers set, such as "similar"; it is the same in every preview of the file
+	Cause    string          `json:"cause"`
+	Count    int             `json:"count"`    // of the rows; 0 if the question is about the whole table
+	Examples []ImportProblem `json:"examples"` // the first 10 rows, or the header
+	Answers  []ImportAnswer  `json:"answers"`
+	After    []ImportOption  `json:"after,omitzero"` // the answers to earlier questions that were assumed to find this one
 }
 
 // ImportAnswer is one of the choices in an ImportQuestion.
 type ImportAnswer struct {
-	Keys []string `json:"keys"`          // the columns, in the order in which their values are joined
-	Used bool     `json:"used,omitzero"` // true if this choice applies unless you answer the question
+	Options []ImportOption `json:"options"`          // they apply together
+	Why     string         `json:"why"`              // what they do
+	Advised bool           `json:"advised,omitzero"` // false for all answers if a wrong guess would harm somebody
+	Free    bool           `json:"free,omitzero"`    // the first option's value is an example or a blank, which you can replace
+}
+
+// ImportOption is an option of a Spreadsheet, named after its demsctl import flag.
+type ImportOption struct {
+	Name  string `json:"name"`
+	Value string `json:"value,omitzero"` // "" for a Boolean option
 }
 
 // ImportColumn describes a column and how it was interpreted.

@@ -34,6 +34,7 @@ type PlanPreview struct {
 
 	HeaderProblems []ImportProblem  `json:"headerProblems"`
 	Problems       []ImportProblems `json:"problems"` // grouped by cause
+	Questions      []ImportQuestion `json:"questions"`
 	Advice         []ImportAdvice   `json:"advice"`
 	Trial          string           `json:"trial"` // describes the plan that you would get by following the advice
 }

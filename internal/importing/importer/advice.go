@@ -10,74 +10,60 @@ import (
 
 // Advice is what a second run needs to import a file.
 type Advice struct {
-	// Flags are to be added to those of the first run. Without any, only a change of the file helps.
+	// Questions include those that arise only after others are answered.
+	Questions []*Question
+	// Flags are to be added to those of the first run. They omit the answers to open questions, and the flags that were
+	// found by assuming such an answer.
 	Flags []sheet.Flag
-	// Left are the problems that remain with these flags.
+	// Left are the problems that remain after all questions are answered.
 	Left *Problems
-	// Forecast is the dry run with these flags. It is nil if there are no flags, if the file must be changed first, or
-	// if it can be imported without the flags.
+	// Forecast is the dry run with Flags. It is nil if there are none, if a question is open, if the file must be changed
+	// first, or if it can be imported without them.
 	Forecast *Forecast
-	// OmitsContacts reports that, with these flags, the file has names or addresses that --contacts would store.
+	// OmitsContacts reports that, with Flags, the file has names or addresses that --contacts would store.
 	OmitsContacts bool
-	// NeedsConfirmation reports that, with these flags, some rows would change contacts in a way that is never advised.
-	NeedsConfirmation bool
-	// Tables describes how the file is read with these flags.
+	// Tables describes how the file is read with Flags.
 	Tables []sheet.Table
+
+	later []sheet.Flag // those that Flags omits
 }
 
-// Advise finds every flag that a blocked plan needs. One flag often uncovers the need for the next: with --year, for
-// example, the order of day and month may turn out to be ambiguous. So Advise plans again with each new flag, until no
-// other one helps.
+// IsOpen reports whether one of the questions has no advised answer.
+func (a *Advice) IsOpen() bool { return slices.ContainsFunc(a.Questions, (*Question).IsOpen) }
+
+// Unasked returns the advised flags that answer none of the questions.
+func (a *Advice) Unasked() []sheet.Flag {
+	return slices.DeleteFunc(slices.Concat(a.Flags, a.later), func(flag sheet.Flag) bool {
+		return slices.ContainsFunc(a.Questions, func(q *Question) bool {
+			return slices.Contains(q.likeliest().Options, Option{flag.Name, flag.Value})
+		})
+	})
+}
+
+// Advise finds every question and every flag that a blocked plan needs. One answer often uncovers the next question:
+// with --year, for example, the order of day and month may turn out to be ambiguous. So Advise plans again with each new
+// flag, until no other one helps. If no answer to a question is advised, it assumes the first.
 func (p *Plan) Advise(ctx context.Context, cluster Cluster) (*Advice, error) {
 	return p.advise(ctx, cluster, nil)
 }
 
-// advise is like Advise, but tries the flags in first before any others.
-func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) (*Advice, error) {
-	const rounds = 12 // more than there are kinds of flags that depend on each other
-
-	var advised, tried []sheet.Flag
-	plan := p
-
-	for round := range rounds {
-		flags := plan.nextFlags(tried)
-		if round == 0 && first != nil {
-			flags = first
-		}
-		if len(flags) == 0 {
-			break
-		}
-		tried = append(tried, flags...)
-
-		next, err := plan.with(ctx, flags, false, cluster)
-		if err != nil {
-			return nil, err
-		}
-
-		harmful, err := plan.takesOtherEvents(flags, next)
-		if err != nil {
-			return nil, err
-		}
-		if !harmful {
-			advised, plan = append(advised, flags...), next
-		}
-	}
-
-	corrected, err := plan.keepTypeColumn(ctx, advised, cluster)
-	if corrected {
-		plan, err = p.with(ctx, advised, false, cluster)
-	}
+// advise is like Advise, but begins with the questions in first.
+func (p *Plan) advise(ctx context.Context, cluster Cluster, first []*Question) (*Advice, error) {
+	advice := new(Advice)
+	plan, err := p.explore(ctx, cluster, advice, first)
 	if err != nil {
 		return nil, err
 	}
 
-	advice := &Advice{Flags: advised, Left: &plan.Problems, OmitsContacts: plan.omitsContacts(), Tables: plan.Tables()}
-	advice.NeedsConfirmation = slices.ContainsFunc(plan.Problems.Groups, func(g *Group) bool { return g.fix == &applyFlag })
-	if len(advice.Left.Headers) > 0 { // only a change of the file helps
+	advice.Left, advice.OmitsContacts = &plan.Problems, plan.omitsContacts()
+	if advice.Tables == nil {
+		advice.Tables = plan.Tables()
+	}
+	if advice.IsOpen() || len(advice.Left.Headers) > 0 { // only the user, or a change of the file, can help
 		return advice, nil
 	}
-	if plan.maySkipInvalid() && !advice.NeedsConfirmation {
-		advice.Flags = append(advised, sheet.Flag{
+	if plan.maySkipInvalid() {
+		advice.Flags = append(advice.Flags, sheet.Flag{
 			Name: FlagSkipInvalid, Why: "imports the other rows; add --rejects FILE to save the skipped ones",
 		})
 	}
@@ -89,10 +75,71 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 	}
 
 	// Some bookings have not found their event, so start again with the flag that specifies it. This happens only once.
-	if event := plan.reading.EventFlag; advice.Forecast.lacksEvent && event != nil && !slices.ContainsFunc(first, hasBlank) {
-		return p.advise(ctx, cluster, []sheet.Flag{*event})
+	if event := plan.reading.EventFlag; advice.Forecast.lacksEvent && event != nil && first == nil {
+		header := sheet.Location{Sheet: advice.Tables[0].Sheet, Row: advice.Tables[0].Row}
+		lack := Problems{Headers: []*sheet.Problem{{Location: header, Fix: event, Cause: "the file's event ID is not that of an event in DEMS"}}}
+		return p.advise(ctx, cluster, lack.Questions())
 	}
 	return advice, nil
+}
+
+// explore adds questions and flags to advice until no other flag helps, and returns the plan with all those flags.
+func (p *Plan) explore(ctx context.Context, cluster Cluster, advice *Advice, first []*Question) (*Plan, error) {
+	const rounds = 16 // more than there are kinds of flags that depend on each other
+
+	var tried []sheet.Flag
+	var assumed []Option
+	plan := p
+
+	for range rounds {
+		flags, questions := plan.nextFlags(tried, first)
+		if len(flags) == 0 {
+			break
+		}
+		next, err := plan.with(ctx, flags, false, cluster)
+		if err != nil {
+			return nil, err
+		}
+
+		harmful, err := plan.takesOtherEvents(flags, next)
+		if err != nil {
+			return nil, err
+		}
+		if harmful {
+			tried = append(tried, *plan.reading.IDFlag)
+			continue
+		}
+
+		earlier := assumed
+		for _, q := range questions {
+			q.After = earlier
+			if q.IsOpen() {
+				assumed = slices.Concat(assumed, q.likeliest().Options)
+			}
+		}
+		advice.Questions = JoinQuestions(advice.Questions, questions...)
+		if assumed == nil {
+			advice.Flags = append(advice.Flags, flags...)
+		} else {
+			advice.later = append(advice.later, flags...)
+		}
+		if assumed != nil && earlier == nil {
+			advice.Tables = plan.Tables()
+		}
+		tried, plan = append(tried, flags...), next
+	}
+
+	before := slices.Clone(advice.Flags)
+	corrected, err := plan.keepTypeColumn(ctx, advice.Flags, cluster)
+	if !corrected {
+		return plan, err
+	}
+	for _, q := range advice.Questions {
+		if at := slices.Index(before, q.likeliest().flag); at >= 0 && before[at] != advice.Flags[at] {
+			q.advise(advice.Flags[at])
+		}
+	}
+	return p.with(ctx, slices.Concat(advice.Flags, advice.later), false, cluster)
 }
 
 // maySkipInvalid reports whether --skip-invalid would import the rest of the file. For a guest list that is read as events,
@@ -183,37 +230,40 @@ func (p *Plan) with(ctx context.Context, flags []sheet.Flag, dryRun bool, cluste
 	return Prepare(ctx, p.file, options, cluster)
 }
 
-// nextFlags returns the flags to try next, except those in tried. Flags about columns come first, because all other
-// problems depend on how the columns are read.
-func (p *Plan) nextFlags(tried []sheet.Flag) []sheet.Flag {
-	var ofHeaders, ofRows []sheet.Flag
-	for _, problem := range p.Problems.Headers {
-		if problem.Fix != nil {
-			ofHeaders = append(ofHeaders, *problem.Fix)
-		}
-	}
-	for _, group := range p.Problems.Groups {
-		if group.fix != nil {
-			ofRows = append(ofRows, *group.fix)
-		}
-	}
-
-	for _, candidates := range [][]sheet.Flag{ofHeaders, p.reading.Suggestions, p.hopelessColumns(), ofRows} {
-		var flags []sheet.Flag
-		for _, flag := range candidates {
+// nextFlags returns the flags to try next, except those in tried, and the questions that they answer. After first, it
+// prefers the flags about columns, because all other problems depend on how the columns are read.
+func (p *Plan) nextFlags(tried []sheet.Flag, first []*Question) (flags []sheet.Flag, answered []*Question) {
+	add := func(candidates ...sheet.Flag) (isAdded bool) {
+		for _, flag := range flatten(candidates...) {
 			isSame := func(other sheet.Flag) bool {
 				return other.Name == flag.Name && (!slices.Contains(sheet.Repeatable, flag.Name) || other.Value == flag.Value)
 			}
 			if !slices.ContainsFunc(tried, isSame) && !slices.ContainsFunc(flags, isSame) {
-				flags = append(flags, flag)
+				flags, isAdded = append(flags, flag), true
 			}
 		}
-
-		if len(flags) > 0 {
-			return flags
-		}
+		return isAdded
 	}
-	return nil
+	// answer assumes the answers to open questions only if no advised answer is left.
+	answer := func(questions []*Question) bool {
+		for _, isOpen := range []bool{false, true} {
+			for _, q := range questions {
+				if q.IsOpen() == isOpen && add(q.likeliest().flag) {
+					answered = append(answered, q)
+				}
+			}
+			if answered != nil {
+				return true
+			}
+		}
+		return false
+	}
+
+	headers := Problems{Headers: p.Problems.Headers}
+	if !answer(first) && !answer(headers.Questions()) && !add(p.reading.Suggestions...) && !add(p.hopelessColumns()...) {
+		answer(p.Problems.Questions())
+	}
+	return flags, answered
 }
 
 // hopelessColumns returns the flags that ignore columns in which too many rows fail. If only a few rows fail, it is
@@ -224,7 +274,7 @@ func (p *Plan) hopelessColumns() (flags []sheet.Flag) {
 	failures := make(map[sheet.Flag]int)
 	for _, group := range p.Problems.Groups {
 		first := group.Examples[0]
-		if first.Without == nil {
+		if first.Without == nil || first.Answers != nil {
 			continue
 		}
 

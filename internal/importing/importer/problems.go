@@ -30,8 +30,18 @@ type Group struct {
 	fix *sheet.Flag
 }
 
-// Fix returns the flag that would settle the problems, or nil.
+// Fix returns the flag that is advised to settle the problems, or nil.
 func (g *Group) Fix() *sheet.Flag { return g.fix }
+
+// Option returns the name of a flag that would settle the problems, or "".
+func (g *Group) Option() string {
+	if answers := g.answers(); answers != nil {
+		return (&Question{Answers: answers}).likeliest().flag.Name
+	}
+	return ""
+}
+
+func (g *Group) answers() []QuestionAnswer { return answersTo(g.Examples[0].Answers, g.fix) }
 
 const (
 	maxGroups   = 100
@@ -83,17 +93,24 @@ func (p *Problems) advise(problem *sheet.Problem, fix *sheet.Flag) {
 	}
 }
 
-// Lines describes the problems to people. It omits those that are also in others, which may be nil.
-func (p *Problems) Lines(others *Problems) (lines []string) {
+// Lines describes the problems to people. It omits those that are also in others, which may be nil, or in questions.
+func (p *Problems) Lines(others *Problems, questions ...*Question) (lines []string) {
+	var headers []*sheet.Problem
+	var groups []*Group
+	if others != nil {
+		headers, groups = slices.Clone(others.Headers), slices.Clone(others.Groups)
+	}
+	for _, q := range questions {
+		headers, groups = append(headers, q.problems.Headers...), append(groups, q.problems.Groups...)
+	}
+
 	for _, problem := range p.Headers {
-		isSame := func(other *sheet.Problem) bool { return other.Cause == problem.Cause }
-		if others == nil || !slices.ContainsFunc(others.Headers, isSame) {
+		if !slices.ContainsFunc(headers, func(other *sheet.Problem) bool { return other.Cause == problem.Cause }) {
 			lines = append(lines, problem.Error())
 		}
 	}
-
 	for _, group := range p.Groups {
-		if others == nil || others.groups[keyOf(group.Examples[0])] == nil {
+		if !slices.ContainsFunc(groups, func(other *Group) bool { return keyOf(other.Examples[0]) == keyOf(group.Examples[0]) }) {
 			lines = append(lines, group.lines()...)
 		}
 	}

@@ -123,7 +123,11 @@ func (b *builder) askForFront(unclear *hallRow, drawn signs) {
 	if b.isTable() {
 		otherWay = "ignore the column " + sheet.Excerpt(b.texts.Headings[b.down]) + " if it grows upwards"
 	}
-	b.Problems.Headers = append(b.Problems.Headers, &sheet.Problem{Location: unclear.seats[0].line.Location, Fix: fix,
+	var answers []sheet.Flag
+	for _, side := range []string{"top", "bottom", "left", "right", "middle"} {
+		answers = append(answers, sheet.Flag{Name: FlagFront, Value: side, Why: "the audience faces the " + side + " of the drawing"})
+	}
+	b.Problems.Headers = append(b.Problems.Headers, &sheet.Problem{Location: unclear.seats[0].line.Location, Fix: fix, Answers: answers,
 		Cause: fmt.Sprintf("the positions do not show where %s is%s: %s, or pass --%s with top, bottom, left, "+
 			"right or middle",
 			unknown, doubt, otherWay, FlagFront)})

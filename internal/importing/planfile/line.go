@@ -55,6 +55,7 @@ func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) 
 	e.category = cmp.Or(t.cell(line, category), t.options.category)
 	if e.category == "" && t.has(category) {
 		problem = t.blame(line, category, "either all lines must have a category or none: add one, or pass --category")
+		problem.Answers = []sheet.Flag{categoryFlag}
 		if t.mayGuessCategory {
 			problem.Fix = &categoryFlag
 		}

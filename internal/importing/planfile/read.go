@@ -89,6 +89,8 @@ type Advice struct {
 	Flags []sheet.Flag
 	// Forecast is the result of reading the file with them.
 	Forecast *Reading
+	// Questions are those that arise without Flags, with some of them, or with all.
+	Questions []*importer.Question
 }
 
 // Advise finds the flags that a blocked reading needs. One often uncovers the need for the next, so it reads the file
@@ -98,6 +100,7 @@ func (r *Reading) Advise() (*Advice, error) {
 
 	advice := &Advice{Forecast: r}
 	for range rounds {
+		advice.Questions = importer.JoinQuestions(advice.Questions, advice.Forecast.Problems.Questions()...)
 		flag := advice.Forecast.nextFlag(advice.Flags)
 		if flag == nil {
 			break

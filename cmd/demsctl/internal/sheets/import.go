@@ -185,6 +185,13 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 
 	j.file, err = openTable(p, ctx, j.path, j.sheet, &options.Options, j.meter)
 	if err != nil {
+		if unknown, asks := errors.AsType[*sheet.EncodingError](err); asks && p.Output == "json" {
+			problems := importer.Problems{Headers: []*sheet.Problem{unknown.Problem()}}
+			report := blockedReport{Questions: problems.Questions(), HeaderProblems: problems.Headers}
+			if err := p.ReportingOn(j.rejects).EmitTextValue(report, nil); err != nil {
+				return err
+			}
+		}
 		return explainEncoding(err, j.path, j.commandLine)
 	}
 	defer j.file.Close()
@@ -208,7 +215,7 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 		p.Note(note)
 	}
 	if j.plan.Blocked() {
-		return errors.Join(j.showUnconfirmed(p.ReportingOn(j.rejects)), j.explain(p, ctx), j.writeRejects(p.Stdout))
+		return errors.Join(j.ask(p, ctx), j.writeRejects(p.Stdout))
 	}
 	j.showColumns(p, j.plan.Tables())
 

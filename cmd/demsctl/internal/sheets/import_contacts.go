@@ -38,17 +38,24 @@ func (s importSender) WriteContacts(ctx context.Context, writes []dems.ContactWr
 	return codes, nil
 }
 
-// showUnconfirmed prints the contacts that await a confirmation. The error that follows has only their IDs.
-func (j *importJob) showUnconfirmed(p *cli.Program) error {
-	showsNames := p.ShowsNames(p.Stdout)
-	changes := slices.DeleteFunc(contactChanges(j.plan, showsNames), func(c importer.ContactChange) bool { return !c.Unconfirmed })
+// unconfirmed returns the report on the contacts that await a confirmation, or nil.
+func (j *importJob) unconfirmed(p *cli.Program) *importer.ContactReport {
+	changes := slices.DeleteFunc(contactChanges(j.plan, p.ShowsNames(p.Stdout)), func(c importer.ContactChange) bool { return !c.Unconfirmed })
 	if len(changes) == 0 {
 		return nil
 	}
+	return &importer.ContactReport{ContactCounts: *j.plan.ContactCounts(), Changes: changes}
+}
 
-	report := importer.ContactReport{ContactCounts: *j.plan.ContactCounts(), Changes: changes}
-	return p.EmitTextValue(map[string]any{"contacts": report}, func(page io.Writer) {
-		for _, change := range changes {
+// showUnconfirmed prints the contacts that await a confirmation. The error that follows has only their IDs.
+func (j *importJob) showUnconfirmed(p *cli.Program) error {
+	report, showsNames := j.unconfirmed(p), p.ShowsNames(p.Stdout)
+	if report == nil {
+		return nil
+	}
+
+	return p.EmitTextValue(report, func(page io.Writer) {
+		for _, change := range report.Changes {
 			fmt.Fprintln(page, describeContact(change, showsNames))
 		}
 		if !showsNames {

@@ -182,6 +182,9 @@ func (r *importReport) finish(failure error) error {
 			fmt.Fprintln(r.output, cli.Printable(line))
 		}
 		r.writeContacts()
+		if r.tally.Left > 0 {
+			fmt.Fprintln(r.output, "To book guests again who have cancelled, pass --rebook.")
+		}
 		fmt.Fprintln(r.output, r.summary(failure == nil))
 	}
 
@@ -245,7 +248,7 @@ func describeCounts(t importer.Counts) string {
 		word  string
 	}{
 		{t.Created, "created"}, {t.Updated, "updated"}, {t.Booked, "booked"}, {t.Other, "done"}, {t.Removed, "removed"},
-		{t.Unchanged, "unchanged"}, {t.Refused, "refused"},
+		{t.Unchanged, "unchanged"}, {t.Refused, "refused"}, {t.Left, "skipped because the guest has cancelled"},
 		{t.Cancelled, "cancelled and skipped"}, {t.Unchosen, "not chosen"}, {t.Invalid, "invalid and skipped"},
 	} {
 		if part.count > 0 {

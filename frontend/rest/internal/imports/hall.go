@@ -42,7 +42,9 @@ func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *Hal
 		if err == nil {
 			preview, err = describeHall(texts, options)
 		}
-		if err != nil {
+		if report := askEncoding(err); report != nil {
+			preview = &HallPreview{FileReport: *report}
+		} else if err != nil {
 			return fileError{err}
 		}
 		return nil
@@ -70,6 +72,7 @@ func describeHall(texts *sheet.Texts, options planfile.Options) (*HallPreview, e
 	preview.Rows = len(texts.Rows)
 	preview.Tables = reading.Tables
 	preview.Advice = advice.Flags
+	preview.ask(advice.Questions)
 	if reading.Blocked() {
 		return preview, nil
 	}

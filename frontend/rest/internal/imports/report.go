@@ -2,6 +2,7 @@ package imports
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"hash"
 	"slices"
@@ -43,6 +44,8 @@ type FileReport struct {
 	HeaderProblems []sheet.Problem `json:"headerProblems"`
 	Problems       []Problems      `json:"problems"`
 	Advice         []sheet.Flag    `json:"advice"`
+
+	Questions []*importer.Question `json:"questions"`
 }
 
 // Summary counts the outcomes of the rows: the actual ones for an import, and the expected ones for a preview.
@@ -231,22 +234,51 @@ func reportOn(sheets, notes []string, all *importer.Problems) FileReport {
 	}
 
 	for _, group := range all.Groups {
-		problems := Problems{Count: group.Count, Examples: examples(group.Examples)}
-		if fix := group.Fix(); fix != nil {
-			problems.Option = fix.Name
-		}
-		report.Problems = append(report.Problems, problems)
+		report.Problems = append(report.Problems, Problems{group.Count, group.Option(), examples(group.Examples)})
 	}
 	return report
+}
+
+// ask sets the questions of r. It truncates their texts to the limits for reports.
+func (r *FileReport) ask(questions []*importer.Question) {
+	r.Questions = questions
+	for _, q := range questions {
+		q.Cause = sheet.Cut(q.Cause, maxSentence)
+		for i := range q.Examples {
+			q.Examples[i] = example(&q.Examples[i])
+		}
+		for i := range q.Answers {
+			q.Answers[i].Why = sheet.Cut(q.Answers[i].Why, maxSentence)
+		}
+	}
+}
+
+// askEncoding returns the report on a file that could not be opened because of err. It returns nil unless err is the
+// question about the file's encoding.
+func askEncoding(err error) *FileReport {
+	unknown, found := errors.AsType[*sheet.EncodingError](err)
+	if !found {
+		return nil
+	}
+
+	problems := &importer.Problems{Headers: []*sheet.Problem{unknown.Problem()}}
+	report := reportOn(nil, nil, problems)
+	report.Format = sheet.CSV
+	report.ask(problems.Questions())
+	return &report
 }
 
 // examples returns the first problems, with texts of a bounded length.
 func examples(problems []*sheet.Problem) (first []sheet.Problem) {
 	for _, p := range problems[:min(len(problems), maxExamples)] {
-		first = append(first, sheet.Problem{
-			Location: p.Location, Column: sheet.Cut(p.Column, maxCharacters), Value: sheet.Cut(p.Value, maxCharacters),
-			Cause: sheet.Cut(p.Cause, maxSentence),
-		})
+		first = append(first, example(p))
 	}
 	return first
+}
+
+func example(p *sheet.Problem) sheet.Problem {
+	return sheet.Problem{
+		Location: p.Location, Column: sheet.Cut(p.Column, maxCharacters), Value: sheet.Cut(p.Value, maxCharacters),
+		Cause: sheet.Cut(p.Cause, maxSentence),
+	}
 }

@@ -114,6 +114,8 @@ type job struct {
 	session *session
 	file    *sheet.File
 	plan    *importer.Plan
+
+	unopened *FileReport // replaces file and plan while the file's encoding is unknown
 }
 
 // withPlan reads the file and compares it with the cluster, within the limits of inTurn, and then calls use with the
@@ -128,6 +130,9 @@ func (s *Server) withPlan(ctx context.Context, request *Request, use func(contex
 		j := &job{request: request, session: &session{config: &s.config, user: request.User, verify: request.Verify, audit: request.Audit}}
 		j.file, err = limits.OpenBytes(ctx, request.File, request.Query.Get(nameParameter),
 			request.Query.Get(sheetParameter), &options.Options)
+		if j.unopened = askEncoding(err); j.unopened != nil {
+			return use(ctx, j)
+		}
 		if err != nil {
 			return fileError{err}
 		}
@@ -194,6 +199,10 @@ func (j *job) prepare(ctx context.Context, options importer.Options) (err error)
 }
 
 func (j *job) preview(ctx context.Context) (*Preview, error) {
+	if j.unopened != nil {
+		return &Preview{FileReport: *j.unopened}, nil
+	}
+
 	advice, err := j.plan.Advise(ctx, j.session)
 	if err != nil {
 		return nil, err
@@ -201,6 +210,7 @@ func (j *job) preview(ctx context.Context) (*Preview, error) {
 
 	preview := describeFile(j.file, j.plan)
 	preview.Advice, preview.Trial = advice.Flags, advice.Forecast
+	preview.ask(advice.Questions)
 	if j.plan.Blocked() {
 		preview.Contacts = previewContacts(j.plan)
 		return preview, nil
@@ -228,7 +238,7 @@ func (j *job) preview(ctx context.Context) (*Preview, error) {
 func (j *job) check(shown token) error {
 	changed := dems.Errorf(dems.PreconditionFailed, "The cluster's data has changed since the preview, possibly because of an "+
 		"earlier attempt at this import. This request changed nothing. Request a new preview to see what is left to import.")
-	if j.plan.Blocked() {
+	if j.unopened != nil || j.plan.Blocked() {
 		return changed
 	}
 	if err := j.plan.KeepSteps(); err != nil {
