@@ -7,7 +7,7 @@ import {contactChanges, writtenContacts} from './importcontacts.js';
 import {ImportFile, contentOf} from './importfile.js';
 import {questions} from './importquestions.js';
 import {changedRows, changes, deeds, notes, obstacle, problems, refusals, rest} from './importreport.js';
-import {isAboutNamesakes, isAboutNewAddresses, plain} from './importwords.js';
+import {plain} from './importwords.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
@@ -24,7 +24,7 @@ export class ImportView {
   title = 'Import';
   /** @type {ImportFile | undefined} */
   file = undefined;
-  /** @type {{summary: Summary, month?: string, warnings: string[]} | undefined} of the import that is done */
+  /** @type {{summary: Summary, month?: string, notes: string[]} | undefined} of the import that is done */
   finished = undefined;
   /** @type {{title: string, text: string} | undefined} why a file was not taken */
   rejection = undefined;
@@ -61,16 +61,13 @@ export class ImportView {
         input.value = ''; // else choosing the same file again, after it was corrected, would do nothing
         return this.#take(files);
       },
-      meaning: (select) => {
-        this.file?.setMeaning(select.name, select.value);
-        this.#renew();
-      },
-      people: (radio) => {
-        this.file?.choosePeople(radio.name, Number(radio.value));
+      meaning: (select) => this.#set(`column=${select.name}`, select.value),
+      decide: (control) => {
+        this.file?.decide(control);
         this.#renew();
       },
       answer: (control) => this.#set(control.name, control.value.trim()),
-      tick: (box) => this.#set(box.name, box.checked ? box.value : ''),
+      tick: (box) => this.#set(box.name, box.checked ? box.value : box.dataset.off ?? ''),
       allColumns: () => {
         Object.assign(this.file ?? {}, {showsAllColumns: true});
         focusOn('.import .columns .unread select');
@@ -160,18 +157,15 @@ export class ImportView {
   }
 
   /**
-   * open replaces the file. One with the same name is taken to be corrected, and keeps the answers.
+   * open replaces the file. One with the same name is taken to be corrected, and keeps most answers.
    * @param {ImportFile} file
    */
   #open(file) {
     if (file.name === this.file?.name && this.answer.value?.preview) {
-      const {options, meanings, asked, choices, events, peopleQuestions} = this.file;
-      Object.assign(file, {options, meanings, asked, choices, events, peopleQuestions});
-      delete options['contact-changes']; // the manager has not seen which contacts this version would change
-    } else if (/\.(csv|tsv|xlsx)$/i.test(file.name)) {
-      file.options.ids = 'own';
+      file.inherit(this.file);
+    } else {
+      file.set('contacts', 'true');
     }
-    file.options.contacts ??= 'true';
 
     this.file = file;
     this.finished = undefined;
@@ -231,10 +225,9 @@ export class ImportView {
       path: `/v1/import?${preview.query}&plan=${preview.plan}`,
       file: file.content,
       done: (/** @type {Summary} */ summary) => {
-        const warnings = preview.notes.filter((text) => isAboutNewAddresses(text) || isAboutNamesakes(text));
-        this.finished = {summary, month: preview.firstDate?.slice(0, 7), warnings};
+        this.finished = {summary, month: preview.firstDate?.slice(0, 7), notes: preview.notes};
         this.file = undefined;
-        return report(file.name, {...summary, notes: warnings}, action.state === 'unknown', preview.unfinished);
+        return report(file.name, summary, action.state === 'unknown');
       },
       refused: (failure) => {
         // A rejection says nothing about earlier attempts, which may have imported some rows.
@@ -284,7 +277,7 @@ export class ImportView {
       <fieldset class="two" data-key="form ${file.name}" ${this.action.busy && html`disabled`}>
         <section>
           <div class="head"><h2>Columns</h2><span class="soft">${count(preview.rows, 'row')}</span></div>
-          ${preview.tables.length > 0 ? columns(file, preview) : html`<p class="soft">Each line is an operation.</p>`}
+          ${preview.format === 'ndjson' ? html`<p class="soft">Each line is an operation.</p>` : columns(file, preview)}
           ${notes(preview)}
         </section>
         <section class="questions">
@@ -310,9 +303,6 @@ export class ImportView {
 
   /** @param {Preview} preview */
   #preview(preview) {
-    if (this.file?.hasOpenQuestions) {
-      return note({key: 'obstacle', ...unclearPeople});
-    }
     if (!preview.plan) {
       return html`${note({key: 'obstacle', ...obstacle(preview)})}${problems(preview)}${contactChanges(preview)}`;
     }
@@ -321,7 +311,6 @@ export class ImportView {
     const contacts = writtenContacts(preview);
     const hasEffect = rows + contacts > 0;
     const {mail} = preview;
-    const idle = preview.unfinished ? 'No rows will change' : 'Nothing will change';
     const isBlocked = this.action.busy;
     const question = this.isAsked && confirmation({
       title: `Import ${count(preview.over ?? 0, 'event')} with dates in the past?`,
@@ -333,12 +322,10 @@ export class ImportView {
     });
     return html`
       <div class="summary" data-key="summary">
-        <p role="status"><b>${hasEffect ? deeds(preview) : idle}.</b> ${rest(preview)}</p>
+        <p role="status"><b>${hasEffect ? deeds(preview) : 'Nothing will change'}.</b> ${rest(preview)}</p>
         ${hasEffect && html`
           <button class="main" data-do="${preview.over ? 'askOver' : 'confirm'}" ${blockedIf(isBlocked)}
             >Import ${rows > 0 ? count(rows, 'row') : count(contacts, 'contact')}</button>`}
-        ${!hasEffect && preview.unfinished && html`
-          <button class="main" data-do="confirm" ${blockedIf(isBlocked)}>Finish the interrupted import</button>`}
       </div>
       ${mail && mail.recipients + mail.unreachable > 0 && html`<p data-key="reach">${reachWords(mail)}</p>`}
       ${mail?.waiting && html`
@@ -352,13 +339,12 @@ export class ImportView {
       return outcome(this.action); // of an import from before a reload, whose file is gone
     }
 
-    const {summary, month, warnings} = this.finished;
+    const {summary, month} = this.finished;
     return html`
       <section class="prospect" data-key="verdict">
         <div class="head"><h2 tabindex="-1">What has changed</h2></div>
         ${outcome(this.action)}
-        ${warnings.length > 0 && html`
-          <ul class="remarks" data-key="warnings">${warnings.map((text) => html`<li>${plain(text)}</li>`)}</ul>`}
+        <div data-key="warnings">${notes(this.finished)}</div>
         ${month && html`
           <p data-key="onward">
             <button class="main" data-do="show" value="${month}">Show ${monthName(month)}</button>
@@ -367,11 +353,6 @@ export class ImportView {
       </section>`;
   }
 }
-
-const unclearPeople = {
-  title: 'It is unclear which columns describe the guests.',
-  text: 'Answer the questions first.',
-};
 
 const changedMeanwhile = {
   title: 'Nothing was imported, because events or bookings changed after the preview.',
@@ -388,7 +369,7 @@ const dropping = html`<p class="dropping" data-key="dropping">Drop the file to s
 const invitation = html`
   <div class="dropzone" data-key="invitation">
     <p class="prompt">Drop a programme or a guest list here.</p>
-    <p>You will see a preview before anything changes. Importing a spreadsheet never removes events or booked seats.</p>
+    <p>You will see a preview before anything changes. Nothing is cancelled unless you choose that.</p>
     <p class="soft small">
       Use an Excel (.xlsx) or CSV file with a row of headings, such as Date, Time, Title, Room and Seats.
     </p>
@@ -397,17 +378,16 @@ const invitation = html`
 /**
  * report says what an import has done. After a lost response, the counts are those of the last attempt alone.
  * @param {string} name of the file
- * @param {Summary & {notes: string[]}} summary
+ * @param {Summary} summary
  * @param {boolean} wasInDoubt
- * @param {boolean} [wasUnfinished] an interrupted import had left something to do
  */
-function report(name, summary, wasInDoubt, wasUnfinished) {
+function report(name, summary, wasInDoubt) {
   const lost = wasInDoubt ? 'An earlier attempt got no response. ' : '';
   if (changedRows(summary) + writtenContacts(summary) > 0) {
     return {title: `Imported ${name}: ${deeds(summary)}.`, text: `${lost}${rest(summary)}`};
   }
 
   const isWhole = summary.counts.refused === 0;
-  const title = (wasInDoubt || wasUnfinished) && isWhole ? `Imported ${name}.` : 'Nothing more was imported.';
+  const title = wasInDoubt && isWhole ? `Imported ${name}.` : 'Nothing more was imported.';
   return {title, text: `${lost}${rest(summary)}`};
 }

@@ -21,7 +21,7 @@ const longSamples = 120;
  */
 export function columns(file, {tables, guessed}) {
   const isUntouched = (/** @type {Column} */ {key, meaning, contact}) => {
-    return meaning === 'ignore' && !contact && !file.meanings.has(key) && !guessed.includes(key);
+    return meaning === 'ignore' && !contact && !file.get(`column=${key}`) && !guessed.includes(key);
   };
   const unread = tables.flatMap((table) => table.columns).filter(isUntouched).length;
   const showsAll = file.showsAllColumns || unread <= fewUnread;
@@ -49,8 +49,8 @@ export function columns(file, {tables, guessed}) {
  */
 function columnRow(file, {letters, heading, key, meaning, contact, samples}, isGuessed) {
   const isInID = meaning === 'person';
-  const chosen = file.meanings.get(key) ?? (meaning === 'ignore' || isInID ? contact ?? meaning : meaning);
-  const groups = file.options.contacts ? {...meanings, Contact: contactMeanings} : meanings;
+  const chosen = file.get(`column=${key}`) || (meaning === 'ignore' || isInID ? contact ?? meaning : meaning);
+  const groups = file.get('contacts') ? {...meanings, Contact: contactMeanings} : meanings;
   const option = (/** @type {[string, string]} */ [name, label]) => {
     return html`<option value="${name}" ${name === chosen && html`selected`}>${label}</option>`;
   };
@@ -64,7 +64,7 @@ function columnRow(file, {letters, heading, key, meaning, contact, samples}, isG
       <p class="samples">${values.length === 0 ? html`<i>empty</i>` : values}</p>
       <p class="meaning">
         ${isInID && chosen !== meaning ? html`<small class="tag" data-key="id">in the ID</small>` :
-          isGuessed && !file.meanings.has(key) && html`<small class="tag" data-key="guess">guessed</small>`}
+          isGuessed && !file.get(`column=${key}`) && html`<small class="tag" data-key="guess">guessed</small>`}
         <select data-key="select" data-change="meaning" name="${key}" aria-label="Import ${name} as">
           ${option(['ignore', 'Ignore'])}
           ${Object.entries(file.isPlan ? planMeanings : groups).map(([group, names]) => html`

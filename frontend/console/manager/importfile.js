@@ -15,20 +15,14 @@ const settleTime = 200;
 /** @typedef {{sheet?: string, row?: number, line?: number}} Place */
 /** @typedef {Place & {column?: string, value?: string, cause: string}} Problem */
 /** @typedef {{count: number, option?: string, examples: Problem[]}} Problems */
-/** @typedef {{name: string, value?: string, why?: string}} Advice */
+/** @typedef {{name: string, value?: string}} Option */
+/** @typedef {{options: Option[], why: string, advised?: boolean, free?: boolean}} Choice an answer to a question */
+/** @typedef {{id: string, cause: string, count: number, examples: Problem[], answers: Choice[]}} Question */
 /**
  * @typedef {{letters: string, heading: string, key: string, meaning: string, contact?: string,
  *   samples: string[]}} Column
  */
-/**
- * @typedef {object} PeopleQuestion
- * @property {string} meaning guestName or email
- * @property {{keys: string[], used?: boolean}[]} answers
- * @property {number} [chosen] the index of the manager's answer
- */
-/**
- * @typedef {{sheet?: string, rows: number, bookings: boolean, columns: Column[], questions?: PeopleQuestion[]}} Table
- */
+/** @typedef {{sheet?: string, rows: number, bookings: boolean, columns: Column[]}} Table */
 /** @typedef {{field: string, before?: string, after?: string}} Field */
 /**
  * @typedef {Place & {op: string, eventType?: string, eventID?: string, customerID?: string, seats?: number,
@@ -55,15 +49,15 @@ const settleTime = 200;
  * @property {string[]} notes
  * @property {Problem[]} headerProblems
  * @property {Problems[]} problems
- * @property {Advice[]} advice
+ * @property {Question[]} questions
+ * @property {Option[]} advice
  * @property {{arriving: number, first?: string}} [trial] of the advice
  * @property {Change[]} changes
  * @property {import('./audience.js').Reach} [mail] while mail is on
- * @property {{used: number, offered: number}} [accounts] how many guests match an account
+ * @property {{used: number}} [accounts] how many guests match an account
  * @property {string} [firstDate]
  * @property {string} [lastDate]
  * @property {number} [over] how many events would be created in the past, or moved there
- * @property {boolean} [unfinished] an interrupted import has left temporary ticket types
  * @property {string} query that has given this preview
  * @property {string[]} guessed the keys of the columns whose meanings are guesses
  */
@@ -72,15 +66,45 @@ const settleTime = 200;
 /** @typedef {{preview?: Preview, refusal?: string}} Answer */
 
 /**
- * parameterOf returns the parameter for an answer. The question set-date gives set=date=…, and any whose name begins
- * with only- gives the parameter only.
- * @param {[string, string]} answer
+ * Setting is an option as a subject and its value: ['year', '2031'], or ['column=Artists', 'title'].
+ * @typedef {[string, string]} Setting
  */
-function parameterOf([name, value]) {
-  if (name.startsWith('set-')) {
-    return ['set', `${name.slice('set-'.length)}=${value}`];
+
+/**
+ * @param {Option} option
+ * @returns {Setting}
+ */
+export function settingOf({name, value = 'true'}) {
+  if (!['column', 'set', 'only'].includes(name)) {
+    return [name, value];
   }
-  return [name.startsWith('only-') ? 'only' : name, value];
+  const at = name === 'column' ? value.lastIndexOf('=') : value.indexOf('=');
+  return [`${name}=${value.slice(0, at)}`, value.slice(at + 1)];
+}
+
+/** @param {Choice} answer */
+function subjectsOf({options}) {
+  return options.map((option) => settingOf(option)[0]);
+}
+
+/** @param {Setting} setting */
+function parameterOf([subject, value]) {
+  const [name, ...column] = subject.split('=');
+  return [name, [...column, value].join('=')];
+}
+
+/** readingOptions say how a file is written, or what to do with any such file. */
+const readingOptions = [
+  'encoding', 'sheet', 'column', 'set', 'only', 'type', 'add-types', 'capacity', 'year', 'two-years', 'date-order',
+  'earliest', 'zones', 'shorten', 'skip-invalid', 'contacts', 'accounts', 'ids', 'category', 'front',
+];
+
+/**
+ * confirms reports whether a subject is about the particular rows that the manager has seen.
+ * @param {string} subject
+ */
+export function confirms(subject) {
+  return !readingOptions.includes(subject.split('=')[0]);
 }
 
 /**
@@ -97,20 +121,14 @@ export async function contentOf(file) {
 }
 
 export class ImportFile {
-  /** @type {Record<string, string>} the answers to questions, by their names: see parameterOf */
-  options = {};
-  /** @type {Map<string, string>} the meanings that the manager has chosen, by the keys of their columns */
-  meanings = new Map();
-  /** @type {Map<string, string>} the questions that have come up, with their likeliest answers */
-  asked = new Map();
+  /** @type {Setting[]} what the manager has chosen */
+  settings = [];
+  /** @type {Map<string, Question>} by their IDs: those of the latest preview, and those that are answered */
+  questions = new Map();
   /** @type {Preview | undefined} the latest preview. The form stays as it shows it while the next one loads */
   latest = undefined;
   /** @type {{eventType: string, eventID: string, date: string, title?: string}[]} that a guest list may be for */
   events = [];
-  /** @type {Map<string, string>} the advised choices of rows, with what they do */
-  choices = new Map();
-  /** @type {Map<string, PeopleQuestion>} the questions about names and addresses that have come up, by meaning */
-  peopleQuestions = new Map();
   showsAllColumns = false;
 
   /**
@@ -125,84 +143,78 @@ export class ImportFile {
   }
 
   /**
-   * set answers a question.
-   * @param {string} name
+   * get returns the value of a subject, or ''.
+   * @param {string} subject
+   */
+  get(subject) {
+    return this.settings.filter(([other]) => other === subject).at(-1)?.[1] ?? '';
+  }
+
+  /**
+   * set changes the value of a subject. An empty value removes the setting.
+   * @param {string} subject
    * @param {string} value
    */
-  set(name, value) {
-    this.options[name] = value;
-    if (name === 'sheet') { // another sheet has other columns
-      this.meanings.clear();
-    }
-    if (name === 'contacts') {
-      this.meanings = new Map([...this.meanings].filter(([, meaning]) => !(meaning in contactMeanings)));
-    }
-    if (name === 'sheet' || name === 'contacts') {
-      this.peopleQuestions.clear();
-    }
-    if (['sheet', 'contacts', 'set-event', 'similar'].includes(name)) {
-      this.#withdrawConfirmation();
-    }
+  set(subject, value) {
+    const isOwn = (/** @type {Choice} */ answer) => answer.free && subjectsOf(answer)[0] === subject;
+    const question = [...this.questions.values()].find(({answers}) => answers.some(isOwn));
+    const replaced = question?.answers.filter((answer) => this.hasChosen(answer)).flatMap(subjectsOf) ?? [];
+    this.#replace([subject, ...replaced], value ? [[subject, value]] : []);
   }
 
   /**
-   * setMeaning says what a column contains.
-   * @param {string} key
-   * @param {string} meaning
+   * decide answers a question, or withdraws its answer.
+   * @param {HTMLInputElement} control one of the question's radio buttons, or its tick box
    */
-  setMeaning(key, meaning) {
-    this.meanings.set(key, meaning);
-    this.#withdrawConfirmation();
+  decide({name, checked, dataset}) {
+    const {answers} = /** @type {Question} */ (this.questions.get(name));
+    this.#replace(answers.flatMap(subjectsOf), checked ? answers[Number(dataset.answer)].options.map(settingOf) : []);
   }
 
   /**
-   * choosePeople answers one of peopleQuestions.
-   * @param {string} meaning
-   * @param {number} chosen the index of the answer
+   * replace removes the settings of subjects, and those that depend on them, and then adds settings.
+   * @param {string[]} subjects
+   * @param {Setting[]} settings
    */
-  choosePeople(meaning, chosen) {
-    const question = /** @type {PeopleQuestion} */ (this.peopleQuestions.get(meaning));
-    const {keys} = question.answers[chosen];
-    question.chosen = chosen;
+  #replace(subjects, settings) {
+    const changes = (/** @type {RegExp} */ pattern) => subjects.some((subject) => pattern.test(subject));
+    const isOutdated = (/** @type {Setting} */ [subject, value]) => {
+      if (subject.startsWith('column=')) {
+        return changes(/^(sheet|encoding)$/) || (changes(/^contacts$/) && value in contactMeanings);
+      }
+      // The answer would apply to other rows than those that the manager has seen.
+      const rowsChange = changes(/^(sheet$|contacts$|accounts$|set=event$|column=|only=)/);
+      return confirms(subject) && (rowsChange || (subject === 'contact-changes' && changes(/^similar$/)));
+    };
 
-    const offered = question.answers.flatMap((answer) => answer.keys);
-    offered.forEach((key) => this.meanings.delete(key));
-    keys.forEach((key) => this.setMeaning(key, meaning));
-    if (keys.length === 0) {
-      offered.forEach((key) => this.setMeaning(key, 'ignore'));
-    }
+    const kept = this.settings.filter((setting) => !subjects.includes(setting[0]) && !isOutdated(setting));
+    this.settings = [...kept, ...settings];
   }
 
   /**
-   * awaits reports whether question is still open. Choosing a meaning in the list of columns settles it, too.
-   * @param {PeopleQuestion} question
+   * hasChosen reports whether an answer is in effect.
+   * @param {Choice} answer
    */
-  awaits({meaning, chosen}) {
-    const isAsked = this.latest?.tables.some(({questions = []}) => questions.some((one) => one.meaning === meaning));
-    return chosen === undefined && Boolean(isAsked);
+  hasChosen({options, free}) {
+    return options.map(settingOf).every(([subject, value]) => {
+      return this.settings.some((setting) => setting[0] === subject && (free || setting[1] === value));
+    });
   }
 
-  /** hasOpenQuestions is true until the manager has said which columns have the names and the addresses. */
-  get hasOpenQuestions() {
-    return [...this.peopleQuestions.values()].some((question) => this.awaits(question));
-  }
-
-  /** withdrawConfirmation is for answers after which other contacts may change than those that the manager has seen. */
-  #withdrawConfirmation() {
-    delete this.options['contact-changes'];
+  /**
+   * inherit takes over the answers for an earlier version of the file, except those that confirm something.
+   * @param {ImportFile} earlier
+   */
+  inherit({settings, questions, events}) {
+    Object.assign(this, {settings: settings.filter(([subject]) => !confirms(subject)), questions, events});
   }
 
   /**
    * query returns the parameters of a request. Of two meanings for a column, the later counts.
-   * @param {string[]} guesses values of the parameter column
+   * @param {Setting[]} guesses
    */
   query(guesses = []) {
-    const chosen = [...this.meanings].map(([key, meaning]) => `${key}=${meaning}`);
-    return new URLSearchParams([
-      ['name', this.name],
-      ...Object.entries(this.options).filter(([, value]) => value).map(parameterOf),
-      ...[...guesses, ...chosen].map((mapping) => ['column', mapping]),
-    ]).toString();
+    return new URLSearchParams([['name', this.name], ...[...guesses, ...this.settings].map(parameterOf)]).toString();
   }
 
   /**
@@ -215,9 +227,9 @@ export class ImportFile {
   async ask({api, homeCity: city, today}, signal) {
     await pause(this.latest ? settleTime : 0);
 
-    const preview = await this.#askWithAccounts(api, signal).catch(asFailure);
+    const preview = await this.#askWithGuesses(api, signal).catch(asFailure);
     if (!(preview instanceof Failure)) {
-      if (preview.advice.some(({name, value}) => name === 'set' && value?.startsWith('event='))) {
+      if (preview.questions.some(({id}) => id.includes('set=event'))) {
         this.events = (await api.get('/v1/events', {city, from: today, limit: 1000}, signal)).events;
       }
       return {preview};
@@ -229,22 +241,6 @@ export class ImportFile {
   }
 
   /**
-   * askWithAccounts preselects the guests' accounts once a preview offers them.
-   * @param {import('../common/api.js').Api} api
-   * @param {AbortSignal} signal
-   */
-  async #askWithAccounts(api, signal) {
-    const preview = await this.#askWithGuesses(api, signal);
-    if (!preview.accounts?.offered || 'accounts' in this.options) {
-      return preview;
-    }
-
-    this.options.accounts = 'use';
-    this.asked.set('accounts', 'use');
-    return this.#askWithGuesses(api, signal);
-  }
-
-  /**
    * @param {import('../common/api.js').Api} api
    * @param {AbortSignal} signal
    * @returns {Promise<Preview>}
@@ -253,50 +249,35 @@ export class ImportFile {
     const send = async (/** @type {string} */ query) => {
       const path = `/v1/import/${this.isPlan ? 'plan' : 'preview'}?${query}`;
       const answer = await api.ask('POST', path, {file: this.content, signal});
-      return {...answer, query, guessed: []};
+      return {questions: [], ...answer, query, guessed: []};
     };
-    const keyOf = (/** @type {string} */ mapping) => mapping.slice(0, mapping.lastIndexOf('='));
 
     /** @type {Preview} */
     const plain = await send(this.query());
-    const advised = plain.advice.filter(({name}) => name === 'column').map(({value = ''}) => value);
-    const guesses = advised.filter((mapping) => {
-      const chosen = this.meanings.get(keyOf(mapping));
-      return !chosen || (chosen in contactMeanings && mapping.endsWith('=person'));
+    // A column that can be read in several ways is left to the manager.
+    const disputed = plain.questions.filter(({answers}) => answers.length > 1).flatMap(({answers}) => answers)
+      .flatMap(({options, advised}) => advised ? options : []).map(({value}) => value);
+    const advised = plain.advice.filter(({name, value}) => name === 'column' && !disputed.includes(value));
+    const guesses = advised.map(settingOf).filter(([subject, meaning]) => {
+      const chosen = this.get(subject);
+      return !chosen || (chosen in contactMeanings && meaning === 'person');
     });
-    return guesses.length === 0 ? plain : {...await send(this.query(guesses)), guessed: guesses.map(keyOf)};
+    const guessed = guesses.map(([subject]) => subject.slice('column='.length));
+    return guesses.length === 0 ? plain : {...await send(this.query(guesses)), guessed};
   }
 
   /**
-   * note keeps a preview for the form. A question stays once it has come up, so that its answer can be changed.
+   * note keeps a preview for the form. A question stays while it has an answer, so that the answer can be changed.
    * @param {Preview} preview
    */
   note(preview) {
     this.latest = preview;
 
-    for (const {meaning, answers} of preview.tables.flatMap((table) => table.questions ?? [])) {
-      if (this.peopleQuestions.get(meaning)?.chosen === undefined) {
-        const none = answers.some(({used}) => used && meaning === 'guestName') ? [] : [{keys: []}];
-        this.peopleQuestions.set(meaning, {meaning, answers: [...answers, ...none]});
+    for (const [id, {answers}] of this.questions) {
+      if (!answers.some((answer) => this.hasChosen(answer)) && !preview.questions.some((asked) => asked.id === id)) {
+        this.questions.delete(id);
       }
     }
-    if (preview.contacts?.unconfirmed && preview.plan) { // the rows can be booked without these changes
-      this.asked.set('contact-changes', '');
-    }
-
-    for (const {option = 'skip-invalid'} of preview.problems) {
-      const advice = preview.advice.find(({name}) => name === option);
-      this.asked.set(option === 'column' ? 'skip-invalid' : option, advice?.value ?? '');
-    }
-
-    for (const {name, value = '', why = ''} of preview.advice) {
-      if (name === 'set') {
-        this.asked.set(`set-${value.split('=')[0]}`, '');
-      } else if (name === 'only') {
-        this.choices.set(value, why);
-      } else if (name === 'front') {
-        this.asked.set(name, '');
-      }
-    }
+    preview.questions.forEach((question) => this.questions.set(question.id, question));
   }
 }

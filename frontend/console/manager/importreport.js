@@ -2,8 +2,8 @@
 
 import {isolated} from '../common/bidi.js';
 import {dayInFull, whenInFull} from '../common/dates.js';
-import {settledByAnswer} from './importquestions.js';
-import {isAboutColumns, isAboutNamesakes, labelOf, placeOf, plain} from './importwords.js';
+import {confirms} from './importfile.js';
+import {isAboutColumns, labelOf, placeOf, plain} from './importwords.js';
 import {html} from '../common/markup.js';
 import {whoIs} from '../common/names.js';
 import {count, list} from '../common/words.js';
@@ -19,7 +19,7 @@ import {count, list} from '../common/words.js';
  * @param {Summary} summary
  */
 export function changedRows({counts}) {
-  return counts.created + counts.updated + counts.booked + counts.other;
+  return counts.created + counts.updated + counts.booked + counts.other + (counts.removed ?? 0);
 }
 
 /**
@@ -31,6 +31,7 @@ export function deeds({counts, contacts}) {
     'new event': counts.created,
     'changed event': counts.updated,
     'new booking': counts.booked,
+    'cancellation': counts.removed,
     'other change': counts.other,
     'new contact': contacts?.created,
     'changed contact': contacts?.updated,
@@ -40,11 +41,12 @@ export function deeds({counts, contacts}) {
 
 /**
  * rest says in sentences which types are added, and what becomes of the rows that change nothing.
- * @param {Summary & {notes?: string[]}} summary
+ * @param {Summary} summary
  */
-export function rest({counts, addedTypes, notes: remarks = []}) {
+export function rest({counts, addedTypes}) {
   const fates = {
-    unchanged: remarks.some(isAboutNamesakes) ? 'repeated in the file, or already in DEMS' : 'already in DEMS',
+    unchanged: 'already in DEMS',
+    left: 'skipped because the guest has cancelled',
     cancelled: 'marked as cancelled and skipped',
     unchosen: 'not selected',
     invalid: 'skipped because of problems',
@@ -65,28 +67,35 @@ export function rest({counts, addedTypes, notes: remarks = []}) {
  * @param {Preview} preview
  */
 export function obstacle(preview) {
-  const {headerProblems, counts, rows, trial} = preview;
+  const {headerProblems, questions, counts, rows, trial} = preview;
   const tried = trial?.first ?
     ` With the suggested answers, ${count(trial.arriving, 'row')} would be imported: ${trial.first}.` : '';
+  const next = questions.length > 0 && `Answer the questions first.${tried}`;
   if (headerProblems.length > 0) {
-    const causes = headerProblems.map(({cause}) => plain(cause)).join(' ');
-    return {title: 'Some columns could not be identified.', text: causes + tried};
+    const causes = unasked(preview).map(({cause}) => plain(cause));
+    return {title: 'The file cannot be imported yet.', text: [...causes, next].filter(Boolean).join(' ')};
   }
-
-  const hasQuestions = preview.problems.some(({option}) => option && option !== 'column');
   return {
     title: `${counts.invalid.toLocaleString('en')} of ${count(rows, 'row')} cannot be imported yet.`,
-    text: hasQuestions ? `Answer the questions first.${tried}` :
-      'Skip them, or correct the file and upload it again.',
+    text: next || 'Skip them, or correct the file and upload it again.',
   };
 }
 
 /**
- * problems lists the rows that cannot be read, by cause.
+ * unasked returns the problems of the header that no question shows.
+ * @param {Preview} preview
+ */
+export function unasked({headerProblems, questions}) {
+  const asked = questions.flatMap(({examples}) => examples).map(({cause}) => cause);
+  return headerProblems.filter(({cause}) => !asked.includes(cause));
+}
+
+/**
+ * problems lists the rows that cannot be read, by cause. It omits those that one answer about the whole file settles.
  * @param {Preview} preview
  */
 export function problems(preview) {
-  const groups = preview.problems.filter(({option = ''}) => !settledByAnswer.includes(option));
+  const groups = preview.problems.filter(({option}) => !option || confirms(option) || /^(column|only)$/.test(option));
   return groups.map(({count: rows, examples}) => {
     const [first] = examples;
     const lines = examples.map(({value, cause, ...place}) => {
@@ -133,7 +142,7 @@ function causeNote(title, why, lines, rows) {
 
 /**
  * notes lists what the importer has assumed or left out.
- * @param {Preview} preview
+ * @param {{notes: string[]}} preview
  */
 export function notes(preview) {
   const shown = preview.notes.filter((text) => !isAboutColumns(text));
@@ -142,12 +151,12 @@ export function notes(preview) {
 }
 
 /**
- * changes lists the first rows that would be sent. Those that change an event come first.
+ * changes lists the first rows that would be sent. Those that change or cancel something come first.
  * @param {Preview} preview
  * @param {Halls} halls
  */
 export function changes(preview, halls) {
-  const isUpdate = (/** @type {Change} */ change) => change.outcome === 'updated';
+  const isUpdate = (/** @type {Change} */ change) => change.outcome === 'updated' || cancels(change);
   const listed = [...preview.changes.filter(isUpdate), ...preview.changes.filter((change) => !isUpdate(change))];
   const unlisted = changedRows(preview) - listed.length;
 
@@ -159,6 +168,11 @@ export function changes(preview, halls) {
 /** @type {Record<string, string>} */
 const verbs = {created: 'New', updated: 'Changed', booked: 'Booking', held: 'Hold'};
 
+/** @param {Change} change */
+function cancels({op}) {
+  return /^(cancel|remove)/.test(op);
+}
+
 /**
  * @param {Change} change
  * @param {Preview} preview
@@ -168,9 +182,9 @@ function changeRow(change, preview, halls) {
   const {outcome = '', eventID = '', date, startTime} = change;
   const time = date && whenInFull({eventType: '', eventID, date, startTime});
   return html`
-    <li class="${outcome === 'updated' && outcome}">
+    <li class="${(outcome === 'updated' || cancels(change)) && 'updated'}">
       <p class="origin soft small">${placeOf(change)}</p>
-      <p class="verb"><small class="tag">${verbs[outcome] ?? change.op}</small></p>
+      <p class="verb"><small class="tag">${cancels(change) ? 'Cancelled' : verbs[outcome] ?? change.op}</small></p>
       <p class="subject"><b>${nameOf(change)}</b> <span>${time}</span></p>
       <div class="how">${particulars(change, preview, halls)}</div>
     </li>`;
@@ -198,6 +212,9 @@ function nameOf({title, eventID, eventType}) {
  */
 function particulars(change, preview, halls) {
   const {outcome, fields, eventType = '', eventID = '', customerID, seats = 1, category, orderID, ticketTypes} = change;
+  if (cancels(change)) {
+    return customerID ? guestIn(preview, customerID) : 'The event is removed.';
+  }
   if (customerID) {
     const party = halls.partyOf({eventType, eventID}, {seats, category, orderID, ticketTypes});
     return [guestIn(preview, customerID), seats === 1 && '1 seat', party].filter(Boolean).join(', ');

@@ -68,7 +68,8 @@ export const planMeanings = {
 
 /** @param {string} name of a meaning, or of a field of events */
 export function labelOf(name) {
-  return Object.values(meanings).find((group) => Object.hasOwn(group, name))?.[name] ?? name;
+  const groups = [...Object.values(meanings), contactMeanings, planMeanings.Plan];
+  return groups.find((group) => Object.hasOwn(group, name))?.[name] ?? name;
 }
 
 /** @param {import('./importfile.js').Place} place */
@@ -76,16 +77,12 @@ export function placeOf({sheet, row, line}) {
   return line ? `Line ${line}` : `${sheet ? `${sheet}, row` : 'Row'} ${row}`;
 }
 
-const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|similar|ids|sheet|' +
-  'category|set|only|two-years|earliest|zones|skip-invalid|contacts|contact-changes|accounts)\\b';
-
 /**
  * rewordings remove advice about command-line flags from the importer's messages, because the form offers those
  * choices.
  * @type {[RegExp, string][]}
  */
 const rewordings = [
-  [/pass --front with .*/, 'answer the question above'],
   [/; use --front to specify where it is/, ''],
   [/; if that is wrong, pass --front/, ''],
   [/ If the column means something else, pass --column .*/, ''],
@@ -99,7 +96,7 @@ const rewordings = [
   [/, pass --column HEADING=person for their names and addresses/,
     ', read their names and addresses as “Name or email”'],
   [/, also pass --column \S.*(?=; if the list is already imported)/, ', read that column as “Name or email” too'],
-  [new RegExp(`[:;,] (?:(?![:;] ).)*${flag}.*`), ''],
+  [/[:;,] (?:(?![:;] ).)*(?<![^ (])--[a-z].*/, ''],
   [/run demsctl mail resend EVENT --customer ID/, 'use “Find a guest” and “Resend by email”'],
   [/; set one with demsctl city add --zone/, '; ask an operator to set one'],
   [/ with demsctl order put|, or as in: demsctl cancel .*/, ''],
@@ -120,20 +117,4 @@ export function plain(text) {
  */
 export function isAboutColumns(note) {
   return /^--column |^ignoring columns: |; to (?:read such a|choose the) column, /.test(note);
-}
-
-/**
- * isAboutNamesakes reports whether a note says that rows add no seat because an earlier row has the same guest.
- * @param {string} note
- */
-export function isAboutNamesakes(note) {
-  return /an earlier row, and adds? no seat/.test(note);
-}
-
-/**
- * isAboutNewAddresses reports whether a note says what to do for guests with a new address after the import.
- * @param {string} note
- */
-export function isAboutNewAddresses(note) {
-  return /demsctl (?:mail resend|contact put) |were undeliverable/.test(note);
 }

@@ -4,7 +4,7 @@ import {patterns} from '../common/ids.js';
 import {columns} from './importcolumns.js';
 import {ImportFile, contentOf} from './importfile.js';
 import {questions} from './importquestions.js';
-import {notes, problems} from './importreport.js';
+import {notes, problems, unasked} from './importreport.js';
 import {placeOf, plain} from './importwords.js';
 import {catchFocus} from '../common/input.js';
 import {Load} from '../common/load.js';
@@ -33,9 +33,6 @@ export class PlanUpload {
     if (answer.preview) {
       file.note(answer.preview);
     }
-    if (answer.preview?.problems.some(({examples}) => examples[0].cause.includes('--category'))) {
-      file.asked.set('category', ''); // also where none is advised, since the empty cells may be merged ones
-    }
     return answer;
   });
 
@@ -43,8 +40,9 @@ export class PlanUpload {
   handlers = {
     chooseFile: () => document.getElementById('planFile')?.click(),
     file: (input) => this.#take(input),
-    meaning: (select) => this.file?.meanings.set(select.name, select.value),
-    disregard: (button) => this.file?.meanings.set(button.value, 'ignore'),
+    meaning: (select) => this.file?.set(`column=${select.name}`, select.value),
+    disregard: (button) => this.file?.set(`column=${button.value}`, 'ignore'),
+    decide: (control) => this.file?.decide(control),
     answer: (control) => this.file?.set(control.name, control.value.trim()),
     tick: (box) => this.file?.set(box.name, box.checked ? box.value : ''),
     allColumns: () => Object.assign(this.file ?? {}, {showsAllColumns: true}),
@@ -134,7 +132,8 @@ export class PlanUpload {
   #preview({preview, refusal = ''}) {
     const hall = this.panel.map.hall();
     if (!preview || !hall) {
-      const text = (preview?.headerProblems.map(withCell) ?? [refusal]).map(plain).join(' ');
+      const causes = preview ? unasked(preview).map(withCell) : [refusal];
+      const text = [...causes, ...preview?.questions.length ? ['Answer the questions first'] : []].map(plain).join(' ');
       const obstacle = note({key: 'obstacle', title: 'The plan cannot be saved yet.', text});
       return [obstacle, preview && disregarding(preview), preview && problems(preview)];
     }
