@@ -110,15 +110,22 @@ func (s *sale) fill(resource string) {
 	}
 }
 
-// awaitSnapshot waits until n1 has written a Raft snapshot. With large orders, the snapshot needs much more space than
-// the node has reserved, so it waits until n1 has abandoned the attempt instead.
-func (s *sale) awaitSnapshot() {
+// awaitSnapshots waits until a majority of the nodes has written a Raft snapshot. Only a node that is short of space
+// takes one, and sales may stop just before the last node is.
+func (s *sale) awaitSnapshots() {
 	s.T.Helper()
-	if s.seats == largeOrder {
-		s.WaitForLog("n1", "no room for a snapshot")
-	} else if !harness.PollUntil(harness.ReadyDeadline, func() bool { return len(harness.Snapshots(s.DataDir, "n1")) > 0 }) {
-		s.T.Fatal("n1 takes no snapshot")
-	}
+	harness.Eventually(s.T, harness.ReadyDeadline, "a majority takes a snapshot", func() error {
+		var having []string
+		for _, name := range s.Nodes {
+			if len(harness.Snapshots(s.DataDir, name)) > 0 {
+				having = append(having, name)
+			}
+		}
+		if len(having) <= len(s.Nodes)/2 {
+			return fmt.Errorf("only %v have one", having)
+		}
+		return nil
+	})
 }
 
 // expectService checks that cancellations and reads still work, and that every node has all remaining orders.
@@ -152,8 +159,11 @@ func fillAndEnlarge(c *harness.ProcessCluster, seats int, resource string, enlar
 
 	s := &sale{ProcessCluster: c, seats: seats}
 	s.fill(resource)
-	if resource == "disk" {
-		s.awaitSnapshot()
+	switch {
+	case seats == largeOrder: // the snapshot needs much more space than the node has reserved
+		c.WaitForLog("n1", "no room for a snapshot")
+	case resource == "disk":
+		s.awaitSnapshots()
 	}
 	s.expectService()
 
@@ -177,10 +187,12 @@ func TestSmallDisksFill(t *testing.T) {
 		t.Skip("a small disk needs the right to mount")
 	}
 
-	for name, test := range map[string]struct{ nodes, seats int }{
-		"three nodes":  {nodes: 3, seats: smallOrder},
-		"one node":     {nodes: 1, seats: smallOrder},
-		"large orders": {nodes: 1, seats: largeOrder},
+	for name, test := range map[string]struct{ nodes, seats, diskMiB int }{
+		"three nodes": {nodes: 3, seats: smallOrder, diskMiB: 64},
+		"one node":    {nodes: 1, seats: smallOrder, diskMiB: 64},
+		// This sells about 750,000 seats, whose snapshot is twice as large as the disk. A larger disk would take more seats.
+		// The node checks each one before it writes a snapshot, and a busy machine would miss the deadline for that.
+		"large orders": {nodes: 1, seats: largeOrder, diskMiB: 16},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), test.nodes)}
@@ -188,7 +200,7 @@ func TestSmallDisksFill(t *testing.T) {
 			for _, name := range c.Nodes {
 				folder := filepath.Join(c.DataDir, name)
 				harness.MustSucceed(t, os.Mkdir(folder, 0o700))
-				harness.MustSucceed(t, syscall.Mount("tmpfs", folder, "tmpfs", 0, "size=64m"))
+				harness.MustSucceed(t, syscall.Mount("tmpfs", folder, "tmpfs", 0, fmt.Sprintf("size=%dm", test.diskMiB)))
 				t.Cleanup(func() { harness.MustSucceed(t, syscall.Unmount(folder, syscall.MNT_DETACH)) })
 			}
 
