@@ -97,6 +97,7 @@ func (c *compaction) step(state compactionState) compactionState {
 	case takingSnapshot:
 		start := time.Now()
 		if err := c.raft.get().Snapshot().Error(); err != nil { // Raft has logged it
+			c.noteFailed()
 			return awaitingRetry
 		}
 		c.pauseEnds = time.Now().Add(pauseFactor * time.Since(start))
@@ -110,17 +111,18 @@ func (c *compaction) step(state compactionState) compactionState {
 	return compactionDone
 }
 
-// awaitDue waits until a snapshot is due, and reports false if the node stops first. There are four reasons:
+// awaitDue waits until a snapshot is due, and reports false if the node stops first. There are five reasons:
 //
 //	reason                          is checked                  waits for the end of the pause
 //	the newest snapshot is damaged  when the damage is found    no
+//	the last snapshot has failed    after awaitingRetry         no
 //	many bytes were applied         after each batch            unless the log is overdue
 //	many entries were appended      once in a SnapshotInterval  no
 //	the disk is nearly full         once in a SnapshotInterval  yes
 func (c *compaction) awaitDue() bool {
 	nextCheck := time.Now().Add(c.config.SnapshotInterval)
 	for c.config.Work.Err() == nil {
-		if c.checked.isDamaged() {
+		if c.checked.isDamaged() || c.needsRetry() {
 			return true
 		}
 
@@ -167,7 +169,16 @@ func (c *compaction) awaitTurn() bool {
 
 // isNeeded reports whether any of the reasons of awaitDue holds, even during the pause after a snapshot.
 func (c *compaction) isNeeded() bool {
-	return c.currentSizes().isDue(&c.config.Settings) || c.hasManyEntries() || c.checked.isDamaged() || c.mayFreeSpace()
+	return c.currentSizes().isDue(&c.config.Settings) || c.hasManyEntries() || c.checked.isDamaged() || c.needsRetry() ||
+		c.mayFreeSpace()
+}
+
+// needsRetry reports whether a snapshot has failed, and no other has covered its entries since. The node reports the
+// failure until a snapshot succeeds. The original reason may be gone by now: after a snapshot has failed on a full disk,
+// freeing space also ends mayFreeSpace.
+func (c *compaction) needsRetry() bool {
+	current := c.currentSizes()
+	return current.hasFailed && current.applied > 0
 }
 
 // hasManyEntries reports whether a snapshot is due by the number of entries.

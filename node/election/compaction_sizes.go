@@ -30,6 +30,7 @@ type sizes struct {
 	captured    uint64 // bytes of the entries that only the snapshot in progress covers
 	attempted   uint64 // the most bytes that an attempt at a snapshot has written since the newest one
 	growth      uint64 // how many bytes a byte of entries adds to a snapshot
+	hasFailed   bool   // a scheduled snapshot has failed since the newest one
 }
 
 // setNewest records snapshot as the newest one. It does nothing if snapshot is nil.
@@ -38,6 +39,7 @@ func (s *sizes) setNewest(snapshot *raft.SnapshotMeta) {
 		s.newestIndex = snapshot.Index
 		s.newestBytes = uint64(snapshot.Size)
 		s.attempted = 0
+		s.hasFailed = false
 	}
 }
 
@@ -109,6 +111,13 @@ func (c *compaction) noteAttempted(bytes uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sizes.attempted = max(c.sizes.attempted, bytes)
+}
+
+// noteFailed records that a scheduled snapshot has failed.
+func (c *compaction) noteFailed() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sizes.hasFailed = true
 }
 
 // notePersisted records that the captured state was written, and measures how much the snapshot has grown.

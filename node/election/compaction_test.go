@@ -17,6 +17,8 @@ type sizedMachine struct {
 	takes time.Duration
 	fails atomic.Bool
 	taken atomic.Int64
+
+	isDiskLow atomic.Bool // the node's disk is nearly full
 }
 
 func (s *sizedMachine) Snapshot() (raft.FSMSnapshot, error) { return s, nil }
@@ -45,6 +47,7 @@ const entryBytes = 1000
 
 func startCompactingLeader(t *testing.T, state *sizedMachine) *compactingLeader {
 	config, log, stop := soleMemberConfig(t)
+	config.IsDiskLow = state.isDiskLow.Load
 	config.SnapshotBytes, config.TrailingBytes = 10*entryBytes, 5*entryBytes
 
 	member, err := Start(config, state, log, raft.NewInmemSnapshotStore(), streams{make(chan struct{})})
@@ -119,6 +122,30 @@ func TestFailedSnapshotStaysDue(t *testing.T) {
 		time.Sleep(c.config.SnapshotInterval + time.Second)
 		if taken := state.taken.Load(); taken != 1 {
 			t.Errorf("%d snapshots", taken)
+		}
+	})
+}
+
+// The node reports snapshots_failing until a snapshot succeeds, so freeing space must lead to one without more entries.
+func TestFailedSnapshotIsRetriedAfterDiskShortage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		state := new(sizedMachine)
+		state.fails.Store(true)
+		state.isDiskLow.Store(true)
+		c := startCompactingLeader(t, state)
+		c.propose(1, time.Millisecond) // too few for a snapshot, so only the shortage makes one due
+		time.Sleep(c.config.SnapshotInterval)
+
+		state.fails.Store(false)
+		state.isDiskLow.Store(false)
+		time.Sleep(2 * c.config.SnapshotInterval)
+		if taken := state.taken.Load(); taken != 1 {
+			t.Fatalf("%d snapshots after the shortage, want 1", taken)
+		}
+
+		c.propose(1, 2*c.config.SnapshotInterval)
+		if taken := state.taken.Load(); taken != 1 {
+			t.Errorf("%d snapshots after another entry, want still 1", taken)
 		}
 	})
 }
