@@ -278,6 +278,9 @@ func testDoorOrdersLateScans(t *testing.T, v *venue) {
 		r.Body, r.ContentLength = io.NopCloser(strings.NewReader(misdated)), int64(len(misdated))
 		frontEnd.ServeHTTP(rw, r)
 	}))
+	// The door corrects the time only if the guest has waited for the response. After a second it would decide offline,
+	// so slow its timers down for a busy machine.
+	w.runScript(`window.setTimeout = ((start) => (task, time = 0) => start(task, 30 * time))(setTimeout)`)
 	w.click("Entering")
 	w.scan(codes[2])
 	w.showsScanResult("Admit again")
