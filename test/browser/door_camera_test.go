@@ -166,10 +166,10 @@ func testDecoderKeepsItsSize(t *testing.T, p *consoleProxy) {
 	  importScripts('console/bundle/' + data.workerName);
 	  await start(await (await fetch('console/bundle/' + data.programName)).arrayBuffer());
 	  let found = 0;
-	  for (let i = 0; i < data.frames; i++) {
+	  for (let decoded = 1; decoded <= data.frames; decoded++) {
 	    found += find(data.picture).length;
+	    postMessage({decoded, found, bytes: program.memory.buffer.byteLength});
 	  }
-	  postMessage({found, bytes: program.memory.buffer.byteLength});
 	};`))
 	w := p.open(visitor, phoneWidth)
 	// A worker decodes the central square of one frame many times, and reports the size of its memory.
@@ -180,7 +180,11 @@ func testDecoderKeepsItsSize(t *testing.T, p *consoleProxy) {
 	  gauge.postMessage({...names, picture, frames: %d});
 	})`, rowsOf(t, dems.TicketCode{1}.String()), frames))
 
-	w.waitUntil(`window.gauged !== undefined`)
+	// All frames together can take a busy machine longer than one wait allows.
+	const framesPerWait = 20
+	for decoded := framesPerWait; decoded <= frames; decoded += framesPerWait {
+		w.waitUntil(fmt.Sprintf(`window.gauged?.decoded >= %d`, decoded))
+	}
 	if got := evaluate[struct{ Found, Bytes int }](w, `gauged`); got.Found != frames || got.Bytes > limit {
 		t.Errorf("the decoder has read %d frames and has %d bytes, want %d and at most %d", got.Found, got.Bytes, frames, limit)
 	}
