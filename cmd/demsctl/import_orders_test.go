@@ -72,7 +72,7 @@ func TestOrderIsImportedWholeOrNotAtAll(t *testing.T) {
 	wantText(t, stdout, "Nothing of order a is imported, because of row 4.")
 	wantText(t, stdout, "Imported: 1 booked, 2 refused.\n")
 
-	stdout, _ = b.run(cli.ExitRefused, "import - --skip-invalid", partyHeader+first+other+"7,TORA040331,seminar,two,,a\n")
+	stdout, _ = b.run(cli.ExitRefused, "import - --skip-invalid", partyHeader+first+other+"7,TORA040331,seminar,some,,a\n")
 	wantText(t, stdout, "Imported: 1 unchanged, 2 invalid and skipped.\n")
 
 	stdout, _ = b.run(cli.ExitRefused, "import - --skip-invalid", partyHeader+first+"7?,TORA040331,seminar,1,,a\n")

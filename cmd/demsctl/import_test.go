@@ -67,7 +67,7 @@ const eventHeader = "eventID,eventType,capacity,title,venue,description,startTim
 
 func TestImportComparesWithThePresentState(t *testing.T) {
 	b := newBoxOffice(t)
-	const first = "date,time,seats,title,room,price\n2031-03-04,7:00 PM,30,Jazz,Hall,5\n2031-03-05,9:00,,Yoga,,\n"
+	const first = "date,time,seats,title,room,floor\n2031-03-04,7:00 PM,30,Jazz,Hall,5\n2031-03-05,9:00,,Yoga,,\n"
 	const second = "event,seats,title,room\nTORE040331,40,,Cellar\nTORM050331,,Yoga,\n"
 
 	b.expect(cli.ExitDone, "import - --type seminar --capacity 8 --ids auto --dry-run", first,
@@ -77,7 +77,7 @@ row 3: would create seminar/TORM050331 (Wednesday, 5 March 2031, morning): capac
 Dry run, nothing was sent. It would be: 2 created.
 `)
 	stdout, stderr := b.run(cli.ExitDone, "import - --type seminar --capacity 8 --ids auto", first)
-	if stdout != "Imported: 2 created.\n" || !strings.HasPrefix(stderr, "demsctl: ignoring columns: \"price\"\n") {
+	if stdout != "Imported: 2 created.\n" || !strings.HasPrefix(stderr, "demsctl: ignoring columns: \"floor\"\n") {
 		t.Errorf("got %q and %q", stdout, stderr)
 	}
 	b.expect(cli.ExitDone, "import - --type seminar --capacity 99", first, "Imported: 2 unchanged.\n")

@@ -110,11 +110,12 @@ var usualNames = [columnCount]string{
 	colActive: `is active, published`,
 	colAllDay: `all day event, is all day, ganztägiges ereignis, ganztägig, journée entière, toute la journée, ` +
 		`todo el día, giornata intera, hele dag`,
-	colDuration: `scheduled duration, length, running time, runtime, durée, dauer, duración, durata, duur`,
-	colZone:     `event time zone, tz, utc offset`,
-	colMonth:    `mois, monat, mes, mese, maand`,
-	colYear:     `année, jahr, año, anno, jaar`,
-	colPaid:     `price, prix`, // findPrices knows many more
+	colDuration: `scheduled duration, length, running time, runtime, durée, dauer, duración, durata, duur, ` +
+		`days, number of days, jours, nombre de jours, nb jours, nb de jours`,
+	colZone:  `event time zone, tz, utc offset`,
+	colMonth: `mois, monat, mes, mese, maand`,
+	colYear:  `année, jahr, año, anno, jaar`,
+	colPaid:  `price, prix`, // findPrices knows many more
 
 	colTitle: `event name, event title, session title, session name, proposal title, talk title, summary, ` +
 		`titre, titel, título, titolo, nom, nombre, nome, naam, intitulé, objet, betreff, asunto, oggetto, onderwerp, ` +
@@ -211,8 +212,8 @@ var headings = func() map[string]heading {
 }()
 
 // formatHint matches the end of a heading such as "Date (dd/mm/yyyy)", "Duration (min)" or "start_utc".
-var formatHint = regexp.MustCompile(`(?i)(?:[(\[](?:[dmyh/.: -]+|(?:in )?(?:min|hour|hr|day)\pL*\.?|(?:utc|gmt)(?:[+-][0:]+)?|local)[)\]]|` +
-	`[ _.](?:(?:utc|gmt)(?:[+-][0:]+)?|local|mins?|minutes|hours))\s*$`)
+var formatHint = regexp.MustCompile(`(?i)(?:[(\[](?:[dmyh/.: -]+|(?:[ie]n )?(?:min|hour|hr|day|heure|jour)\pL*\.?|` +
+	`(?:utc|gmt)(?:[+-][0:]+)?|local)[)\]]|[ _.](?:(?:utc|gmt)(?:[+-][0:]+)?|local|mins?|minutes|hours))\s*$`)
 
 // foldName normalises name for comparison. It removes letter case, accents, spaces, underscores, hyphens, and the
 // punctuation that forms put after a heading.

@@ -222,6 +222,8 @@ func (l *layout) weighHeadings() {
 			meaning.column, meaning.standing = colDate, usual
 		case meaning.column == colEndTime && onlyDates && !bookings:
 			meaning.column, meaning.standing = colEndDate, usual
+		case (name == "days" || name == "jours") && !values.mostly(isNumber): // they are dates, or days of the week
+			meaning.column = colIgnored
 		case meaning.column == colSlot && values.mostly(isTime):
 			*meaning = heading{column: colStartTime, standing: usual}
 		case slices.Contains(partyColumns, meaning.column) && !bookings,
@@ -354,11 +356,14 @@ var dateHint = regexp.MustCompile(`^.(?:(d)+[^a-z]*m+|m+[^a-z]*d+)[^a-z]*y`)
 // readHint reads what the end of a heading says about the values.
 func (l *layout) readHint(c column) {
 	hint := strings.ToLower(formatHint.FindString(l.cells[l.index[c]].text))
-	word := strings.TrimPrefix(strings.Trim(hint, "()[]_. "), "in ")
+	word := strings.TrimPrefix(strings.TrimPrefix(strings.Trim(hint, "()[]_. "), "in "), "en ")
 
 	l.inUTC[c] = namesUTC(word)
 	if c == colDuration {
 		l.unit = when.Unit(word)
+		if name := l.folded[l.index[c]]; strings.HasSuffix(name, "days") || strings.HasSuffix(name, "jours") {
+			l.unit = when.Day
+		}
 	}
 
 	match := dateHint.FindStringSubmatch(hint)

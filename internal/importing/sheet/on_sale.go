@@ -16,7 +16,7 @@ var (
 	likeHidden = regexp.MustCompile(`^(?:is|est)?(?:draft|brouillon|hidden|hide|masquee?|cachee?|unpublished|nonpubliee?|inactive|` +
 		`inactif|cancell?ed|annulee?|annulation|deleted|supprimee?)(?:\(e\))?$`)
 	// These are like the previous two, but may mean something else.
-	mayBeShown = regexp.MustCompile(`^(?:is|est)?(?:publi(?:c|que)|enligne|live|listed|confirmed|confirmee?|approved|approuvee?|validee?|` +
+	mayBeShown = regexp.MustCompile(`^(?:is|est)?(?:publi(?:c|que)|(?:mise?)?enligne|live|listed|confirmed|confirmee?|approved|approuvee?|validee?|` +
 		`bookable|reservable|affichee?r?|display|showon(?:web)?site)(?:\(e\))?$`)
 	mayBeHidden = regexp.MustCompile(`^(?:is|est)?(?:private|privee?|unlisted|inviteonly|invitationonly|surinvitation|internal|interne|` +
 		`archived|archivee?|postponed|reportee?|tentative|provisional|provisoire)(?:event)?(?:\(e\))?$`)

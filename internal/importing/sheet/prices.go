@@ -11,12 +11,12 @@ var (
 	// likeMoney matches any heading about money, and likePrice those that can only mean what a guest pays.
 	likeMoney = regexp.MustCompile(`pric(?:e|ing)|prix|tarif|costs?(?:$|[(/]|per|in)|^cout|(?:^|[^f])fees?(?:$|[(/]|per|in)|^frais|admission|` +
 		`^(?:droitd.?)?entree|^entry$|payant|payment|paiement|^paye|paid|charge(?:s|able)?$|^paf$|amount|montant|` +
-		`preis|eintritt|precio|prezzo|prijs`)
+		`^participation|contribution|^rates?$|preis|eintritt|precio|prezzo|prijs`)
 	likePrice = regexp.MustCompile(`^(?:is|event|evenement|tickets?|entry|entrance|admission|registration|cover|door|advance|adults?|` +
 		`child|students?|concessions?|members?|full|reduced|standard|min|max|from|plein|demi)*` +
 		`(?:prices?|pricing|prix|tarifs?|costs?|couts?|fees?|admission|entry|entree|payante?|paid|charge|paf|preis|eintritt|precio|prezzo|prijs)` +
-		`(?:event|range|from|min|max|ttc|plein|normal|reduit|unitaire|adultes?|enfants?|etudiants?|adherents?|perperson|parpersonne|` +
-		`dubillet|desbillets|delaplace|desplaces|d.?entree|in|en|eur|euros|gbp|usd|cad|chf|\p{Sc}|\(.*\))*$`)
+		`(?:event|range|from|min|max|ttc|plein|normal|reduit|unitaire|adultes?|enfants?|etudiants?|adherents?|` +
+		`per(?:person|ticket|seat)|par(?:personne|billet|place)|dubillet|desbillets|delaplace|desplaces|d.?entree|in|en|eur|euros|gbp|usd|cad|chf|\p{Sc}|\(.*\))*$`)
 	// likeFree matches the headings under which yes means that guests do not pay.
 	likeFree = regexp.MustCompile(`^(?:is|entree|acces|evenement)?(?:free|gratuite?|gratis|libre)(?:event|entry|admission|ofcharge|toattend)?$`)
 )
@@ -71,7 +71,7 @@ func parsePrice(cell string, yesIsFree bool) price {
 			return priced
 		}
 		return free
-	case text == "paid" || text == "payant" || text == "payante":
+	case saysPaid(text):
 		return priced
 	}
 	return unclearPrice
@@ -91,7 +91,7 @@ type priceColumn struct {
 func (l *layout) findPrices(options *Options) {
 	hasMoney := func(text string) bool {
 		const longest = 24 // a longer text is prose that mentions an amount
-		return len(text) <= longest && money.MatchString(strings.ToLower(text))
+		return len(text) <= longest && (hasAmounts(text) || saysPaid(text))
 	}
 	isDoorTime := func(text string) bool { return doorTime.MatchString(strings.ToLower(text)) }
 	costs := func(text string) bool { return parsePrice(text, false) > free && !strings.Contains(text, "://") }
@@ -99,7 +99,7 @@ func (l *layout) findPrices(options *Options) {
 	for i, meaning := range l.meanings {
 		values := &l.profiles[i]
 		isOpen := meaning.column == colIgnored && meaning.standing != mapped
-		yesIsFree := l.says(i, likeFree) && values.mostly(isBoolean)
+		yesIsFree := l.says(i, likeFree) && (values.mostly(isBoolean) || values.mostly(hasLetter))
 		answers := []Flag{
 			*l.flag(i, colPaid, "requires payment for each event whose cell in this column does not say that it is free"),
 			*l.flag(i, colIgnored, "leaves out the column, so that anybody can book new events without paying"),
@@ -118,6 +118,20 @@ func (l *layout) findPrices(options *Options) {
 			l.ask(answers, "the column %s may have the prices of the events: it has %s", Excerpt(l.heading(i)), values.examples())
 		}
 	}
+
+	at := l.columnMeaning(colTicketTypes)
+	if at >= 0 && l.prices == nil && l.given[colPaid] == "" && !l.exported && slices.ContainsFunc(l.profiles[at].samples, hasAmounts) {
+		l.ask([]Flag{
+			{Name: FlagSet, Value: "paid=yes", Why: "requires payment for all these events"},
+			{Name: FlagSet, Value: "paid=no", Why: "lets anybody book these events without paying"},
+		}, "the column %s has prices, but no column says which events require payment", Excerpt(l.heading(at)))
+	}
+}
+
+func hasAmounts(text string) bool { return money.MatchString(strings.ToLower(text)) }
+
+func saysPaid(text string) bool {
+	return slices.Contains([]string{"paid", "paid event", "payant", "payante", "entrée payante"}, strings.ToLower(text))
 }
 
 func isNo(text string) bool {

@@ -90,7 +90,7 @@ func (p *profile) fits(c column) bool {
 	case colAllDay, colActive:
 		return p.mostly(isBoolean)
 	case colDuration:
-		return p.mostly(func(text string) bool { return strings.ContainsFunc(text, unicode.IsDigit) })
+		return p.mostly(hasDigit)
 	}
 	return p.filled > 0
 }
@@ -160,6 +160,8 @@ func isNumber(text string) bool {
 	number, _ := parseWhole(text, true)
 	return number >= 0
 }
+
+func hasDigit(text string) bool { return strings.ContainsFunc(text, unicode.IsDigit) }
 
 func isBoolean(text string) bool {
 	_, known := parseBoolean(text)

@@ -19,6 +19,7 @@ var (
 		`theat|^space$|screen$|auditor|salle|lieu|(?:^|[^p])ort$|sala|lugar`)
 	likeDescription = regexp.MustCompile(`desc|beschr|abstract|synops|blurb`)
 	likeCapacity    = regexp.MustCompile(`capac|^max|seats$|limit$|jauge|places(?:max|dispo)|^(?:nb|nbre)(?:de)?places`)
+	likeTickets     = regexp.MustCompile(`^(?:tickets|billets|nombre|nbre|nb|qty|quantity|quantite|spaces|spots)$`)
 	likeEnd         = regexp.MustCompile(`^end|end$|ende|fin|slut|konec|koniec|^till?$|jusqu|until|cloture|lastd|dernier`)
 	likePeriod      = regexp.MustCompile(`^(?:week(?:day)?|dayof(?:the)?week|matchday|semaine|wochen?(?:tag)?|semana|settimana)$`)
 	likeID          = regexp.MustCompile(`^(?:id|key|uid|uuid|guid|code|slug|identifiant)$`)
@@ -203,7 +204,7 @@ func (l *layout) checkUnreadOfEvents() {
 		isAdvised := at >= 0
 		for _, i := range l.unread() {
 			values := &l.profiles[i]
-			isUnfit := l.meanings[i].column == c && values.mostly(func(text string) bool { return strings.ContainsAny(text, "0123456789") })
+			isUnfit := l.meanings[i].column == c && values.mostly(hasDigit)
 			followsDate := c == colEndDate && i > 0 && i-1 == l.index[colDate] && !likeRecord.MatchString(l.folded[i]) && values.mostly(test)
 			if at < 0 && (isUnfit || followsDate) && !slices.Contains(taken, i) {
 				at = i
@@ -233,6 +234,10 @@ func (l *layout) checkUnreadOfEvents() {
 	}
 	if !l.has(colCapacity) && !l.has(colPlan) {
 		ask(colCapacity, likeCapacity, isCount)
+	}
+	if at := l.find(likeTickets, isNumber, taken...); at >= 0 && !l.has(colCapacity) {
+		l.ask([]Flag{*l.suggest(at, colCapacity), *l.suggest(at, colPaid), *l.flag(at, colIgnored, "leaves out the column")},
+			"the column %s may have the capacity of the events, or their prices", Excerpt(l.heading(at)))
 	}
 }
 
