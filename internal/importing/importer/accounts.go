@@ -3,307 +3,199 @@ package importer
 import (
 	"cmp"
 	"context"
-	"iter"
-	"maps"
 	"slices"
+	"strings"
 
 	"dems"
+	"dems/internal/importing/sheet"
 	"dems/internal/spelling"
 )
 
-// A guest who has signed in by email has an account, whose ID no file can derive. This file finds the new rows that
-// have the address and the name of an account, so that the guest need not get a second ID and a second seat.
+// A guest who has signed in by email has an account, whose ID no file can derive. The same is true of a guest whom an
+// earlier import has identified by other columns. This file finds them by their names and addresses.
 
-// newGuest is an ID in the file, with its rows that are not known to be booked.
-type newGuest struct {
-	listedGuest
-	isShared   bool          // its rows describe different people
-	hasBooking bool          // it has one of the file's bookings, which another ID would book again
-	isAccount  bool          // the ID is itself a matching account
-	accounts   []dems.UserID // the other matching accounts
-
-	mayBeCorrection bool // see markCorrections
+// AccountCounts counts the guests whose rows match an account.
+type AccountCounts struct {
+	Used int `json:"used"` // their rows are for the account
 }
 
-// booking is a guest's seats in one order. Without an order ID, it stands for any seats.
-type booking struct {
-	guest
-	orderID string
+// AccountCounts returns nil unless an account is used.
+func (p *Plan) AccountCounts() *AccountCounts {
+	if p.roster == nil || p.roster.usedAccounts == 0 {
+		return nil
+	}
+	return &AccountCounts{Used: p.roster.usedAccounts}
 }
 
-func (r guestRow) bookingOf(customer dems.UserID) booking {
-	return booking{guest{r.event, customer}, r.orderID}
-}
-
-// needsAccounts reports whether matchAccounts has yet to be called.
-func (p *Plan) needsAccounts() bool {
-	o := &p.options
-	mayMatch := p.reading.HasContacts() && o.User.IsManager()
-	// The columns of an earlier import seem to be missing if it has created the accounts, so using those can unblock p.
-	isBlocked := len(p.Problems.Headers) > 0 && o.Accounts != Use
-	return o.matches == nil && o.Accounts != Ignore && mayMatch && !isBlocked
-}
-
-// matchAccounts sets p.options.matches, and p.options.AccountOf, with which the caller must plan again if it has entries.
-func (p *Plan) matchAccounts(ctx context.Context, cluster Cluster) error {
-	p.options.matches = new(accountMatches)
-	guests, cancelled, err := p.listNewGuests()
+// matchPeople decides the guests who have the name and the address of a customer, and asks about those who resemble one.
+func (p *Plan) matchPeople(ctx context.Context, cluster Cluster) error {
+	accounts, err := p.findAccounts(ctx, cluster)
 	if err != nil {
 		return err
 	}
 
-	atAddress, err := p.findAccounts(ctx, cluster, slices.Concat(guests, cancelled))
-	if err != nil {
-		return err
+	for _, e := range p.roster.events {
+		p.findAbsent(e, accounts)
+		if slices.ContainsFunc(e.guests, (*listedGuest).isOpen) {
+			if err := p.readContacts(ctx, cluster, slices.Clone(e.absent)); err != nil {
+				return err
+			}
+			p.matchIdentical(e)
+			if err := p.settleDoubts(ctx, cluster, e); err != nil {
+				return err
+			}
+			p.useAccounts(e, accounts)
+		}
+		p.noteAbsent(e)
 	}
 
-	unlisted := p.findUnlistedAccounts(guests, cancelled, atAddress)
-	guests = slices.DeleteFunc(guests, func(g *newGuest) bool { return len(g.accounts) == 0 && !unlisted.mayInclude(g) })
-	present, err := p.readBookingsOf(ctx, cluster, guests, unlisted.all())
-	if err != nil {
-		return err
+	var used rowList
+	for g := range p.roster.all() {
+		if g.isBorrowed && len(g.rows) > 0 && !sheet.IsGenerated(g.customer) {
+			used.add(g.rows[0].location)
+		}
 	}
-	for _, g := range guests {
-		g.dropBookedRows(present)
-	}
-	p.compareUnlistedAccounts(unlisted, guests, present)
-
-	guests = slices.DeleteFunc(guests, func(g *newGuest) bool { return len(g.accounts) == 0 || len(g.rows) == 0 })
-	if err := p.markCorrections(ctx, cluster, guests); err != nil {
-		return err
-	}
-	p.options.AccountOf = make(map[dems.UserID]dems.UserID)
-	claimed := make(map[booking]bool)
-	for _, g := range guests {
-		p.chooseAccount(g, present, claimed)
+	if used.count > 0 {
+		p.roster.usedAccounts = used.count
+		p.warn("these rows are for the existing accounts of their guests: %s", &used)
 	}
 	return nil
 }
 
-// listNewGuests returns the guests who have an address and a row that is not known to be booked. It also returns one
-// guest for each cancelled row with an address.
-func (p *Plan) listNewGuests() (guests, cancelled []*newGuest, _ error) {
-	reading, err := p.readingWithContacts()
-	if err != nil {
-		return nil, nil, err
+// findAccounts returns the accounts at the addresses of the undecided guests, by address and in the order of their IDs.
+func (p *Plan) findAccounts(ctx context.Context, cluster Cluster) (map[string][]dems.UserID, error) {
+	if p.options.Accounts == Ignore || !p.options.User.IsManager() {
+		return nil, nil
 	}
 
-	onDate := p.bookedEventsByDate()
-	byID := make(map[dems.UserID]*newGuest)
-	for row, err := range reading.Rows() {
-		if err != nil {
-			return nil, nil, err
-		}
-		if row.Cancelled && row.Contact.Address.Canonical != "" {
-			cancelled = append(cancelled, p.cancelledGuest(row, onDate))
-		}
-		event, customer := p.eventOf(row), row.Command.Customer
-		if row.Cancelled || row.Command.Op != dems.BookEvent || p.invalid[row.Index] || !p.mayExist(event) {
-			continue
-		}
-
-		g := byID[customer]
-		if g == nil {
-			g = &newGuest{listedGuest: listedGuest{Contact: row.Contact, customer: customer}}
-			byID[customer] = g
-			guests = append(guests, g)
-		}
-		if !g.merge(row.Contact) && p.partyOf(row) == nil { // in a party, the row is a companion
-			g.isShared = true
-		}
-		if state, _ := p.booked[event].get(customer); state.booked {
-			g.hasBooking = true
-		} else {
-			g.rows = append(g.rows, guestRow{location: row.Location, index: row.Index, event: event, orderID: row.Command.OrderID})
+	var addresses []string
+	for g := range p.roster.open() {
+		if g.Address.Canonical != "" && g.source != sheet.WrittenID {
+			addresses = append(addresses, g.Address.Canonical)
 		}
 	}
-	return slices.DeleteFunc(guests, func(g *newGuest) bool {
-		return len(g.rows) == 0 || g.isShared || g.Address.Canonical == ""
-	}), cancelled, nil
-}
+	slices.Sort(addresses)
 
-// findAccounts records the accounts that each guest matches. It returns all accounts at the guests' addresses.
-func (p *Plan) findAccounts(ctx context.Context, cluster Cluster, guests []*newGuest) (map[string][]dems.UserID, error) {
-	byAddress := make(map[string][]*newGuest)
-	for _, g := range guests {
-		byAddress[g.Address.Canonical] = append(byAddress[g.Address.Canonical], g)
-	}
-
-	atAddress := make(map[string][]dems.UserID)
-	for addresses := range slices.Chunk(slices.Collect(maps.Keys(byAddress)), dems.MaxPage) {
-		accounts, err := cluster.Accounts(ctx, addresses)
+	accounts := make(map[string][]dems.UserID)
+	for some := range slices.Chunk(slices.Compact(addresses), dems.MaxPage) {
+		found, err := cluster.Accounts(ctx, some)
 		if err := cmp.Or(err, p.file.Proceed()); err != nil {
 			return nil, err
 		}
 
-		for i := range accounts {
-			account, name := &accounts[i], nameWords(accounts[i].Name)
+		slices.SortFunc(found, func(a, b dems.Contact) int { return a.Customer.Compare(b.Customer) })
+		for i := range found {
+			account := &found[i]
 			address := canonicalAddress(account)
-			atAddress[address] = append(atAddress[address], account.Customer)
-			for _, g := range byAddress[address] {
-				switch {
-				case len(name) == 0 || !slices.Equal(name, nameWords(g.Name)): // families and secretaries share addresses
-				case account.Customer == g.customer:
-					g.isAccount = true
-				default:
-					g.accounts = append(g.accounts, account.Customer)
-				}
-			}
-			if err := p.file.Proceed(); err != nil {
-				return nil, err
+			accounts[address] = append(accounts[address], account.Customer)
+			p.roster.contacts[account.Customer] = account
+		}
+	}
+
+	var candidates []guest
+	for g := range p.roster.open() {
+		for _, account := range accounts[g.Address.Canonical] {
+			candidates = append(candidates, guest{g.event, account})
+		}
+	}
+	return accounts, p.lookUp(ctx, cluster, candidates)
+}
+
+// findAbsent sets e.absent to the customers whom no row stands for, although they have seats at the event. It adds those
+// of accounts that have given up their seats.
+func (p *Plan) findAbsent(e *eventGuests, accounts map[string][]dems.UserID) {
+	for customer, state := range p.booked[e.key].all() {
+		if state.booked && !state.claimed && (p.options.Accounts != Ignore || sheet.IsGenerated(customer)) {
+			e.absent = append(e.absent, customer)
+		}
+	}
+	for _, g := range e.guests {
+		for _, account := range accounts[g.Address.Canonical] {
+			if at := (guest{e.key, account}); p.hasLeft(at) && !p.stateOf(at).claimed {
+				e.absent = append(e.absent, account)
 			}
 		}
 	}
-	return atAddress, nil
+
+	slices.SortFunc(e.absent, dems.UserID.Compare)
+	e.absent = slices.Compact(e.absent)
 }
 
-// nameWords returns the same words for names that differ only in case, accents, spacing or word order.
-func nameWords(name string) []string {
+// dropClaimed removes the customers from e.absent whom a row now stands for.
+func (p *Plan) dropClaimed(e *eventGuests) {
+	e.absent = slices.DeleteFunc(e.absent, func(customer dems.UserID) bool { return p.stateOf(guest{e.key, customer}).claimed })
+}
+
+// matchIdentical decides the guests of e who have the name and the address of an absent guest.
+func (p *Plan) matchIdentical(e *eventGuests) {
+	absent := p.indexAbsent(e)
+	for _, g := range e.guests {
+		if !g.isOpen() || g.source == sheet.WrittenID || g.Name == "" || g.Address.Typed == "" {
+			continue
+		}
+
+		for _, customer := range absent[trait{name: nameKey(g.Name), address: g.Address.Canonical}] {
+			// An order may be an addition to her seats. And if she has left, a link would exist had this row booked her.
+			isSure := !p.lacksOrder(g, customer)
+			if !p.stateOf(guest{e.key, customer}).booked {
+				isSure = p.isInherited(e.key)
+			}
+			if isSure && p.mayClaim(g, customer) {
+				p.claimGuest(g, customer)
+				break
+			}
+		}
+	}
+	p.dropClaimed(e)
+}
+
+// useAccounts decides the guests of e who have the name and the address of an account without seats at the event. Of
+// several, it prefers one in the event's city, to which the monthly limit does not apply.
+func (p *Plan) useAccounts(e *eventGuests, accounts map[string][]dems.UserID) {
+	for _, g := range e.guests {
+		if !g.isOpen() || g.source == sheet.WrittenID || g.conflict == SimilarGuest {
+			continue
+		}
+
+		free := slices.DeleteFunc(slices.Clone(accounts[g.Address.Canonical]), func(account dems.UserID) bool {
+			isHers := g.Name != "" && nameKey(g.Name) == nameKey(p.roster.contacts[account].Name) // families share addresses
+			return !isHers || p.isKnown(guest{e.key, account}) || !p.mayClaim(g, account)
+		})
+		if len(free) == 0 {
+			continue
+		}
+
+		at := slices.Index(free, g.ownID())
+		if at < 0 {
+			at = slices.IndexFunc(free, func(account dems.UserID) bool { return account.City == e.key.ID.City })
+		}
+		p.claimGuest(g, free[max(at, 0)])
+	}
+}
+
+// nameKey returns the same text for names that differ only in case, accents, spacing or word order.
+func nameKey(name string) string {
 	words := spelling.FoldedWords(name)
 	slices.Sort(words)
-	return words
+	return strings.Join(words, " ")
 }
 
-// readBookingsOf returns the bookings that guests and their accounts have for the events of their rows, and those
-// of others.
-func (p *Plan) readBookingsOf(ctx context.Context, cluster Cluster, guests []*newGuest, others []guest) (map[booking]bool, error) {
-	asked := make(map[guest]bool)
-	for _, g := range others {
-		asked[g] = true
-	}
-	for _, g := range guests {
-		for _, row := range g.rows {
-			if !p.manages(row.event.ID.City) { // readBookings may not have asked
-				asked[guest{row.event, g.customer}] = true
-			}
-		}
-		for _, account := range g.accountsAtEvents() {
-			asked[account] = true
+// noteAbsent lists the imported guests of e whom a new version of their list lacks.
+func (p *Plan) noteAbsent(e *eventGuests) {
+	var absent rowList
+	for _, customer := range e.absent {
+		if at := (guest{e.key, customer}); sheet.IsGenerated(customer) && p.stateOf(at).booked && !p.stateOf(at).claimed {
+			absent.addText(customer.String())
 		}
 	}
-	if len(asked) == 0 {
-		return nil, nil
+	if absent.count > 0 && p.wasImported(e) {
+		p.note("these guests of %s are not in the file, and keep their seats: %s", e.key, &absent)
 	}
+}
 
-	var questions []dems.Command
-	for g := range asked {
-		questions = append(questions, dems.Command{Op: dems.GetBooking, Event: g.event, Customer: g.customer})
-	}
-	present := make(map[booking]bool)
-	return present, cluster.Ask(ctx, questions, func(question *dems.Command, answer *Answer) {
-		g := guest{question.Event, question.Customer}
-		present[booking{guest: g}] = true
-		for _, ticket := range answer.Booking.Tickets {
-			present[booking{g, ticket.OrderID}] = true
-		}
+// wasImported reports whether some guests of e have or had seats under generated IDs.
+func (p *Plan) wasImported(e *eventGuests) bool {
+	return slices.ContainsFunc(e.guests, func(g *listedGuest) bool {
+		return g.source != sheet.WrittenID && !g.isOpen() && p.isKnown(guest{e.key, g.customer})
 	})
-}
-
-// dropBookedRows removes the rows that g's own ID has booked. present is from readBookingsOf.
-func (g *newGuest) dropBookedRows(present map[booking]bool) {
-	isBooked := func(row guestRow) bool { return present[booking{guest: guest{row.event, g.customer}}] }
-	g.hasBooking = g.hasBooking || slices.ContainsFunc(g.rows, isBooked)
-	g.rows = slices.DeleteFunc(g.rows, isBooked)
-}
-
-// markCorrections marks the guests who resemble an absent imported guest. A row that is for an account has no contact,
-// so findCorrectedGuests would miss it, and the guest would have both the old seat and a new one.
-func (p *Plan) markCorrections(ctx context.Context, cluster Cluster, guests []*newGuest) error {
-	if len(guests) == 0 || !p.storesContacts() {
-		return nil
-	}
-	if err := p.readAbsentGuests(ctx, cluster); err != nil {
-		return err
-	}
-
-	for _, g := range guests {
-		for _, account := range g.accounts { // it only seems absent, because its row has another ID
-			delete(p.imported.contacts, account)
-		}
-	}
-	absent := p.absentByTrait()
-	for _, g := range guests {
-		if found := p.similarGuests(&g.listedGuest, absent); len(found) > 0 {
-			g.mayBeCorrection = p.options.Similar != Add || g.isIdenticalTo(found[0])
-		}
-	}
-	return nil
-}
-
-// chooseAccount decides whether the rows of g are for an account. present is from readBookingsOf, and claimed has the
-// bookings of accounts that earlier guests stand for.
-func (p *Plan) chooseAccount(g *newGuest, present, claimed map[booking]bool) {
-	// Two IDs in a file are two seats, even if they have the same name. As one ID, they would get only one.
-	free := slices.DeleteFunc(slices.Clone(g.accounts), func(account dems.UserID) bool {
-		return slices.ContainsFunc(g.rows, func(row guestRow) bool {
-			_, isInFile := p.booked[row.event].get(account)
-			return isInFile || claimed[row.bookingOf(account)]
-		})
-	})
-	account, hasBooking := g.bestAccount(free, present)
-
-	matches, location := p.options.matches, g.rows[0].location
-	isAbsentGuest := slices.ContainsFunc(g.rows, func(row guestRow) bool { return p.imported.absent[guest{row.event, account}] })
-	switch {
-	case g.isAccount && !hasBooking: // the row is already for one of the guest's accounts
-		return
-	case len(free) == 0 || g.HasCustomerID || g.hasBooking:
-		matches.kept.add(location)
-		return
-	case isAbsentGuest && !g.KeepsID && p.storesContacts() && p.options.Accounts != Use: // findCorrectedGuests decides
-		return
-	case g.mayBeCorrection && !hasBooking: // likewise; if the account has the booking, using it adds no seat
-		return
-	case p.options.Accounts != Use && hasBooking:
-		matches.doubled.add(location)
-	case p.options.Accounts != Use:
-		matches.offered.add(location)
-	case !hasBooking && g.hasSeats(account, present):
-		matches.added.add(location)
-		p.options.AccountOf[g.customer] = account
-	default:
-		matches.used.add(location)
-		p.options.AccountOf[g.customer] = account
-	}
-
-	for _, row := range g.rows {
-		claimed[row.bookingOf(account)] = true
-	}
-}
-
-// hasSeats reports whether account has any seats at the event of one of g's rows.
-func (g *newGuest) hasSeats(account dems.UserID, present map[booking]bool) bool {
-	return slices.ContainsFunc(g.rows, func(row guestRow) bool { return present[booking{guest: guest{row.event, account}}] })
-}
-
-// bestAccount returns one of accounts, if there are any, and whether it has the booking of one of g's rows. They all
-// have the same name and mailbox, so it prefers one with seats, and then one in the city of the event, to which the
-// monthly limit does not apply.
-func (g *newGuest) bestAccount(accounts []dems.UserID, present map[booking]bool) (best dems.UserID, hasBooking bool) {
-	slices.SortFunc(accounts, dems.UserID.Compare)
-	for _, account := range accounts {
-		if slices.ContainsFunc(g.rows, func(row guestRow) bool { return present[row.bookingOf(account)] }) {
-			return account, true
-		}
-	}
-
-	if len(accounts) == 0 {
-		return best, false
-	}
-	at := slices.IndexFunc(accounts, func(account dems.UserID) bool { return g.hasSeats(account, present) })
-	if at < 0 {
-		at = slices.IndexFunc(accounts, func(account dems.UserID) bool { return account.City == g.rows[0].event.ID.City })
-	}
-	return accounts[max(at, 0)], false
-}
-
-// UsedAccounts returns the IDs that are replaced by accounts, in order, each with its account.
-func (p *Plan) UsedAccounts() iter.Seq2[dems.UserID, dems.UserID] {
-	return func(yield func(dems.UserID, dems.UserID) bool) {
-		for _, customer := range slices.SortedFunc(maps.Keys(p.options.AccountOf), dems.UserID.Compare) {
-			if !yield(customer, p.options.AccountOf[customer]) {
-				return
-			}
-		}
-	}
 }

@@ -53,9 +53,9 @@ const (
 
 func (p *Plan) fateOf(g *listedGuest) contactFate {
 	switch {
-	case g.conflict == SimilarGuest, g.conflict != "" && p.options.ContactChanges == "":
+	case !p.isConfirmed(g):
 		return contactUnconfirmed
-	case !slices.ContainsFunc(g.rows, func(row guestRow) bool { return !p.invalid[row.index] }):
+	case !p.hasValidRow(g):
 		return contactSkipped
 	case g.conflict != "" && p.options.ContactChanges == Keep:
 		return contactKept
@@ -81,7 +81,7 @@ func (g *listedGuest) change() ContactChange {
 	}
 	if g.setsAddress() {
 		c.Email = g.Address.Typed
-		c.SignIn = g.AddressIsInID // any other ID may be somebody else's in the next file
+		c.SignIn = g.AddressIsInID && !g.isBorrowed // any other ID may be somebody else's in the next file
 	}
 	return c
 }

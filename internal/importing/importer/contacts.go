@@ -10,42 +10,22 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// listedGuest is a customer whose name or address the file has.
-type listedGuest struct {
-	sheet.Contact
-	customer dems.UserID
-	rows     []guestRow
-
-	stored        *dems.Contact // nil if the cluster has none
-	conflict      Conflict
-	missesTickets bool // the file has a new address for a guest who has already booked
-}
-
-type guestRow struct {
-	location sheet.Location
-	index    int
-	event    dems.EventKey
-	orderID  string
-}
-
 // Conflict is the reason why a contact is stored only after a confirmation.
 type Conflict string
 
-// The conflicts. Guest 243 of two files has one ID, so the first two may give one person's tickets to another.
+// The conflicts. Two files may use one ID for different people, so the first two may give one person's tickets to another.
 const (
 	Differs       Conflict = "differs"
 	OtherBookings Conflict = "other_bookings"
-	SimilarGuest  Conflict = "similar_guest" // see findCorrectedGuests
+	SimilarGuest  Conflict = "similar_guest" // see askWhetherSame
 )
 
-var conflictCauses = map[Conflict]string{
-	Differs:       "this ID already has a contact with another name or address",
-	OtherBookings: "this ID has bookings that are not in the file, and news about them would go to this row's address",
-}
-
-var applyFlag = sheet.Flag{Name: FlagContactChanges, Value: string(Apply),
-	Why: "confirms that these rows describe the same people, and stores their names and addresses; use keep instead to " +
-		"book the rows for the stored contacts, who then get the tickets"}
+var (
+	applyFlag = sheet.Flag{Name: FlagContactChanges, Value: string(Apply),
+		Why: "these rows describe the same people: stores their names and addresses"}
+	keepFlag = sheet.Flag{Name: FlagContactChanges, Value: string(Keep),
+		Why: "books the rows for the stored contacts, who then get the tickets"}
+)
 
 // storesContacts reports whether the file has names or addresses that the user wants stored.
 func (p *Plan) storesContacts() bool { return p.options.Contacts && p.reading.HasContacts() }
@@ -74,54 +54,6 @@ func (p *Plan) checkContacts() error {
 	return nil
 }
 
-// readingWithContacts returns a reading whose rows have contacts. If the import stores none, that is a second reading,
-// which keeps a bad address from becoming a problem of this import.
-func (p *Plan) readingWithContacts() (*sheet.Reading, error) {
-	if p.options.Contacts {
-		return p.reading, nil
-	}
-	return p.readingWith(sheet.Flag{Name: sheet.FlagContacts})
-}
-
-// listGuests fills p.listed from the rows that are imported.
-func (p *Plan) listGuests() error {
-	byID := make(map[dems.UserID]*listedGuest)
-	var unnamed rowList
-
-	for row, err := range p.reading.Rows() {
-		if err != nil {
-			return err
-		}
-		event, customer := p.eventOf(row), row.Command.Customer
-		if row.Cancelled || row.Contact == (sheet.Contact{}) || p.invalid[row.Index] || !p.mayExist(event) {
-			continue
-		}
-
-		g := byID[customer]
-		if g == nil {
-			g = &listedGuest{Contact: row.Contact, customer: customer}
-			byID[customer] = g
-			p.listed = append(p.listed, g)
-		}
-
-		switch {
-		case g.merge(row.Contact):
-		case p.partyOf(row) != nil: // the row has its own seat, as a companion in an order has
-			unnamed.add(row.Location)
-		default:
-			p.rejectSharedID(row, g)
-			continue
-		}
-		g.rows = append(g.rows, guestRow{location: row.Location, index: row.Index, event: event})
-	}
-
-	if unnamed.count > 0 {
-		p.warn("a customer has only one contact, so these rows get their seats under the name and address of an earlier row "+
-			"with the same ID: %s", &unnamed)
-	}
-	return nil
-}
-
 // mayExist reports whether event exists after the import, or is in a city whose events the plan has not read.
 func (p *Plan) mayExist(event dems.EventKey) bool {
 	return event.ID.Valid() && (!p.manages(event.ID.City) || p.events.get(event) != nil || p.isImported(event))
@@ -129,17 +61,22 @@ func (p *Plan) mayExist(event dems.EventKey) bool {
 
 // merge fills in the values that g lacks. It returns false, and changes nothing, if row describes another person.
 func (g *listedGuest) merge(row sheet.Contact) bool {
-	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
-	if differ(fold(g.Name), fold(row.Name)) || differ(g.Address.Canonical, row.Address.Canonical) {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b && fold(a) != fold(b) }
+	if differ(g.Name, row.Name) || differ(g.Address.Canonical, row.Address.Canonical) {
 		return false
 	}
 
 	g.Name = cmp.Or(g.Name, row.Name)
 	g.Address = cmp.Or(g.Address, row.Address)
+	g.NameIsInID = g.NameIsInID || row.NameIsInID
 	g.AddressIsInID = g.AddressIsInID || row.AddressIsInID
-	g.KeepsID = g.KeepsID || row.KeepsID
-	g.HasCustomerID = g.HasCustomerID || row.HasCustomerID
 	return true
+}
+
+// resembles reports whether g has the name or the address of stored.
+func (g *listedGuest) resembles(stored *dems.Contact) bool {
+	hasAddress := g.Address.Typed != "" && g.Address.Canonical == canonicalAddress(stored)
+	return hasAddress || g.Name != "" && nameKey(g.Name) == nameKey(stored.Name)
 }
 
 func (g *listedGuest) setsName() bool {
@@ -160,14 +97,6 @@ func (g *listedGuest) changesContact() bool {
 	return g.setsAddress() || g.setsName() && !fillsInName
 }
 
-// storedID returns the customer whose contact g would replace or create.
-func (g *listedGuest) storedID() dems.UserID {
-	if g.stored != nil {
-		return g.stored.Customer
-	}
-	return g.customer
-}
-
 // isStranger reports whether row has neither the name nor the address of stored, which may be nil. Without two addresses
 // to compare, it cannot tell a stranger from a corrected name.
 func isStranger(row sheet.Contact, stored *dems.Contact) bool {
@@ -183,78 +112,202 @@ func canonicalAddress(stored *dems.Contact) string {
 	return address.Canonical
 }
 
-// readContacts returns the contacts that customers have.
-func readContacts(ctx context.Context, cluster Cluster, customers []dems.UserID) (map[dems.UserID]*dems.Contact, error) {
-	stored := make(map[dems.UserID]*dems.Contact)
-	for some := range slices.Chunk(customers, dems.MaxPage) {
-		found, err := cluster.Contacts(ctx, some)
-		if err != nil {
-			return nil, err
-		}
-		for i := range found {
-			stored[found[i].Customer] = &found[i]
-		}
+// compareContacts fills p.listed with one guest for each customer whom the file describes, compares them with their
+// stored contacts, and asks about the differences.
+func (p *Plan) compareContacts(ctx context.Context, cluster Cluster) error {
+	if p.roster == nil || !p.reading.HasContacts() || !p.options.User.IsManager() {
+		return nil
 	}
-	return stored, nil
-}
 
-// compareContacts compares p.listed with the cluster, and rejects the rows that need a confirmation.
-func (p *Plan) compareContacts(ctx context.Context, cluster Cluster, absent map[trait][]*dems.Contact) error {
-	var customers []dems.UserID
-	for _, g := range p.listed {
-		customers = append(customers, g.customer)
+	described := p.describedGuests()
+	customers := make([]dems.UserID, len(described))
+	for i, g := range described {
+		customers[i] = g.customer
 	}
-	stored, err := readContacts(ctx, cluster, customers)
-	if err != nil {
+	if err := p.readContacts(ctx, cluster, customers); err != nil {
 		return err
 	}
+	for _, g := range described {
+		if g.conflict != SimilarGuest {
+			g.stored = p.roster.contacts[g.customer]
+			p.keepOwnChanges(g)
+		}
+	}
+	p.roster.contacts = nil
 
-	gainsAddress := make(map[dems.UserID]*listedGuest)
-	var questions []dems.Command
-	for _, g := range p.listed {
-		if g.conflict == SimilarGuest {
+	if !p.storesContacts() {
+		p.checkRecipients(described)
+		return nil
+	}
+	p.listed = described
+	if err := p.findConflicts(ctx, cluster); err != nil {
+		return err
+	}
+	p.askAboutConflicts()
+	p.noteMissedTickets()
+	return nil
+}
+
+// describedGuests returns a guest for each customer whose name or address a valid row has, with the rows of all events.
+// Unless contacts are stored, only the guests who get new seats matter.
+func (p *Plan) describedGuests() (described []*listedGuest) {
+	byID := make(map[dems.UserID]*listedGuest)
+	var unnamed rowList
+
+	for g := range p.roster.all() {
+		at := guest{g.event, g.customer}
+		isImported := p.hasValidRow(g) || g.conflict == SimilarGuest && len(g.rows) > 0
+		if !g.hasContact() || !isImported || !p.mayExist(g.event) || !p.storesContacts() && p.stateOf(at).booked {
+			continue
+		}
+		g.isErased = p.isErased(at)
+		g.missesTickets = p.stateOf(at).booked
+		if len(g.companions) > 0 {
+			unnamed.add(g.rows[0].location)
+		}
+
+		switch earlier := byID[g.customer]; {
+		case earlier == nil:
+			described = append(described, g)
+			if len(p.roster.events) > 1 || g.isBorrowed { // otherwise no other guest has this customer
+				byID[g.customer] = g
+			}
+		case earlier.merge(g.Contact) || g.isBorrowed || g.isInParty:
+			earlier.rows = append(earlier.rows, g.rows...)
+			earlier.isErased = earlier.isErased || g.isErased
+			earlier.missesTickets = earlier.missesTickets || g.missesTickets
+		default:
+			p.rejectSharedID(g, earlier)
+		}
+	}
+
+	if unnamed.count > 0 && p.storesContacts() {
+		p.warn("a customer has only one contact, so later rows with the same ID get their seats under the name and address of "+
+			"these rows: %s", &unnamed)
+	}
+	slices.SortFunc(described, func(a, b *listedGuest) int { return a.rows[0].index - b.rows[0].index })
+	return described
+}
+
+func (p *Plan) hasValidRow(g *listedGuest) bool {
+	return slices.ContainsFunc(g.rows, func(row guestRow) bool { return !p.invalid[row.index] })
+}
+
+// keepOwnChanges clears the values of g that must not replace the stored ones, because the guest or the staff have
+// changed or erased those in DEMS. A value that is a part of the ID cannot have changed in the file.
+func (p *Plan) keepOwnChanges(g *listedGuest) {
+	isAccount := g.isBorrowed && !sheet.IsGenerated(g.customer)
+	mayReplace := g.isCorrection || p.options.ContactChanges == Apply
+
+	switch {
+	case isAccount, g.stored == nil && g.isErased:
+		g.Contact = sheet.Contact{}
+	case g.stored == nil || mayReplace:
+	case g.isBorrowed && (g.source == sheet.PersonHash || !isStranger(g.Contact, g.stored)):
+		g.Contact = sheet.Contact{}
+	case g.NameIsInID && g.AddressIsInID, g.NameIsInID && !g.setsAddress(), g.AddressIsInID && !g.setsName():
+		if g.changesContact() && (g.setsAddress() || fold(g.Name) != fold(g.stored.Name)) {
+			g.Contact = sheet.Contact{}
+		}
+	}
+}
+
+// checkRecipients asks about the new bookings whose IDs have another person's contact, in an import that stores no
+// contacts. That person would get the tickets.
+func (p *Plan) checkRecipients(described []*listedGuest) {
+	for _, g := range described {
+		if g.stored == nil || !g.hasContact() || g.conflict != "" || g.isCorrection || p.options.ContactChanges == Keep {
 			continue
 		}
 
-		g.stored = stored[g.customer]
+		isOwner := func(row sheet.Contact) bool { return isSamePerson(row, g.stored) }
+		if !isOwner(g.Contact) && !slices.ContainsFunc(g.companions, isOwner) {
+			p.askAbout(g, &sheet.Problem{Value: g.customer.String(), Kind: string(Differs), Answers: []sheet.Flag{keepFlag},
+				Cause: "this ID has a contact with another name or address, who would get the ticket; if the row is another person, " +
+					"give it another ID"})
+		}
+	}
+}
+
+// isSamePerson compares the addresses if it can, because they decide who gets the ticket, and otherwise the names.
+func isSamePerson(row sheet.Contact, stored *dems.Contact) bool {
+	if row.Address.Canonical != "" && stored.Email != "" {
+		return row.Address.Canonical == canonicalAddress(stored)
+	}
+	return row.Name != "" && fold(row.Name) == fold(stored.Name)
+}
+
+// findConflicts sets the conflicts of p.listed.
+func (p *Plan) findConflicts(ctx context.Context, cluster Cluster) error {
+	gainsAddress := make(map[dems.UserID]*listedGuest)
+	var questions []dems.Command
+	for _, g := range p.listed {
+		if g.conflict == SimilarGuest || g.isCorrection && p.options.ContactChanges != Keep {
+			continue
+		}
 		if g.changesContact() {
 			g.conflict = Differs
 		}
-		if g.setsAddress() {
+
+		// An ID that is generated from the address, or for one event, has no bookings of other people.
+		mayBeShared := !g.AddressIsInID && (g.source != sheet.OthersNumber || g.customer == g.written)
+		if g.setsAddress() && mayBeShared {
 			gainsAddress[g.customer] = g
 			questions = append(questions, dems.Command{Op: dems.GetBookingSchedule, Customer: g.customer})
 		}
 	}
+	if len(questions) == 0 {
+		return nil
+	}
 
-	if len(questions) > 0 {
-		err = cluster.Ask(ctx, questions, func(question *dems.Command, schedule *Answer) {
-			g := gainsAddress[question.Customer]
-			g.missesTickets = len(schedule.Bookings) > 0
-			if g.conflict == "" && p.hasOtherBookings(g.customer, schedule) {
-				g.conflict = OtherBookings
-			}
-		})
-	}
-	if err != nil {
-		return err
-	}
-	p.rejectGuestsBookedSeparately(absent)
-	p.rejectUnconfirmed()
-	p.noteReplacedGuests()
-	return nil
+	return cluster.Ask(ctx, questions, func(question *dems.Command, schedule *Answer) {
+		g := gainsAddress[question.Customer]
+		g.missesTickets = g.missesTickets || len(schedule.Bookings) > 0
+		if g.conflict == "" && p.hasOtherBookings(g.customer, schedule) {
+			g.conflict = OtherBookings
+		}
+	})
 }
 
-// noteReplacedGuests warns of the confirmed changes that leave nothing of a stored contact.
-func (p *Plan) noteReplacedGuests() {
-	var replaced rowList
-	for _, g := range p.listed {
-		if p.fateOf(g) == contactWritten && isStranger(g.Contact, g.stored) {
-			replaced.add(g.rows[0].location)
-		}
+// isConfirmed reports whether the options say what to do about the conflict of g. Replacing both the name and the address
+// passes a customer's tickets to another person, so --contact-changes apply is not enough for that.
+func (p *Plan) isConfirmed(g *listedGuest) bool {
+	switch {
+	case g.conflict == SimilarGuest:
+		return false
+	case g.conflict == "" || p.options.ContactChanges == Keep:
+		return true
 	}
-	if replaced.count > 0 {
-		p.warn("these rows replace both the name and the address of a customer, whose earlier tickets then belong to the "+
-			"new person: %s", &replaced)
+	return p.options.ContactChanges == Apply && (p.options.Similar == Update || !isStranger(g.Contact, g.stored))
+}
+
+// askAboutConflicts asks about the contacts in p.listed that need a confirmation.
+func (p *Plan) askAboutConflicts() {
+	replaceFlag := applyFlag
+	replaceFlag.Why = "gives the tickets of these IDs to the people in the rows"
+	replaceFlag.With = &sameGuestFlag
+
+	for _, g := range p.listed {
+		if g.conflict == SimilarGuest || p.isConfirmed(g) {
+			continue
+		}
+
+		problem := &sheet.Problem{Value: g.customer.String(), Kind: string(g.conflict), Answers: []sheet.Flag{applyFlag, keepFlag}}
+		switch {
+		case g.conflict == OtherBookings:
+			problem.Cause = "this ID has bookings that are not in the file, and news about them would go to this row's address"
+		case isStranger(g.Contact, g.stored):
+			problem.Kind = "stranger"
+			problem.Cause = "this ID belongs to somebody with another name and another address"
+			problem.Answers = []sheet.Flag{replaceFlag, keepFlag}
+		default:
+			problem.Cause = "this ID already has a contact with another name or address"
+		}
+		problem.Cause += "; if the row is another person, give it another ID"
+		if byPeople := p.reading.ByPeople(); byPeople != nil && problem.Kind == "stranger" {
+			problem.Answers = append(problem.Answers, *byPeople)
+		}
+		p.askAbout(g, problem)
 	}
 }
 
@@ -262,7 +315,7 @@ func (p *Plan) noteReplacedGuests() {
 func (p *Plan) noteMissedTickets() {
 	var late, retried, lockedOut rowList
 	for _, g := range p.listed {
-		if !g.missesTickets || p.fateOf(g) != contactWritten {
+		if !g.missesTickets || !g.setsAddress() || p.fateOf(g) != contactWritten {
 			continue
 		}
 
@@ -297,31 +350,8 @@ func (p *Plan) noteMissedTickets() {
 // hasOtherBookings reports whether schedule has an event or an order that the file does not book for customer.
 func (p *Plan) hasOtherBookings(customer dems.UserID, schedule *Answer) bool {
 	return slices.ContainsFunc(slices.Concat(schedule.Bookings, schedule.Holds, schedule.Waits), func(s scheduled) bool {
-		_, isInFile := p.booked[dems.KeyOf(s.Type, s.ID)].get(customer)
+		isInFile := p.stateOf(guest{dems.KeyOf(s.Type, s.ID), customer}).listed
 		isOtherOrder := p.orders && s.OrderID != "" && p.parties[partyKey{customer: customer, orderID: s.OrderID}] == nil
 		return !isInFile || isOtherOrder
 	})
-}
-
-func (p *Plan) rejectUnconfirmed() {
-	for _, g := range p.listed {
-		if cause := conflictCauses[g.conflict]; cause != "" && p.options.ContactChanges == "" {
-			p.rejectGuest(g, &applyFlag, cause+"; if the row is another person, give it another ID; if it is the same person, "+
-				"pass "+applyFlag.String())
-		}
-	}
-}
-
-// rejectGuest rejects all rows of g for its conflict.
-func (p *Plan) rejectGuest(g *listedGuest, fix *sheet.Flag, cause string) {
-	p.rejectRowsOf(g, string(g.conflict), fix, cause)
-}
-
-// rejectRowsOf rejects all rows of g. Problems of the same kind are reported together.
-func (p *Plan) rejectRowsOf(g *listedGuest, kind string, fix *sheet.Flag, cause string) {
-	for _, row := range g.rows {
-		p.reject(row.index, &sheet.Problem{
-			Location: row.location, Value: g.customer.String(), Kind: kind, Cause: cause, Fix: fix,
-		})
-	}
 }

@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -34,16 +35,33 @@ func (m *model) WriteContacts(_ context.Context, writes []dems.ContactWrite) (co
 	return codes, nil
 }
 
-// Send executes only bookings.
+// Send executes only bookings, and cancellations of tickets.
 func (m *model) Send(_ context.Context, commands iter.Seq[dems.Command]) iter.Seq2[Reply, error] {
 	return func(yield func(Reply, error) bool) {
 		for command := range commands {
-			m.book(command.Event, command.Customer)
-			if !yield(Reply{Outcome: dems.Booked}, nil) {
+			reply := Reply{Outcome: dems.Booked}
+			if command.Op == dems.CancelTicket {
+				reply.Outcome = dems.Cancelled
+				m.cancel(func(customer dems.UserID) bool { return customer.Fingerprint() == command.Ticket })
+			} else {
+				m.book(command.Event, command.Customer)
+			}
+			if !yield(reply, nil) {
 				return
 			}
 		}
 	}
+}
+
+// cancel cancels the bookings at the first event of the customers for which isCancelled is true.
+func (m *model) cancel(isCancelled func(dems.UserID) bool) {
+	key := m.keys()[0]
+	m.guests[key] = slices.DeleteFunc(m.guests[key], func(customer dems.UserID) bool {
+		if isCancelled(customer) {
+			m.record(key).Left[customer.Fingerprint()] = true
+		}
+		return isCancelled(customer)
+	})
 }
 
 func newChessClub(t *testing.T) *model {
@@ -110,59 +128,6 @@ func TestContactsAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
-func TestRowsThatNeedADecision(t *testing.T) {
-	const (
-		annAndBob = "Name,Email\nAnn Lee,lee@x.org\nBob Smyth,bob@x.org\n"
-		byAddress = "column=Email=person"
-		byBoth    = byAddress + " column=Name=person"
-	)
-
-	for _, test := range []struct{ name, before, list, flags, advice, want string }{
-		{name: "a shared address", list: "Name,Email\nAnn Lee,lee@x.org\nCy Lee,lee@x.org\n", flags: byAddress,
-			advice: "column=Name=person", want: "Ann Lee|lee@x.org*; Cy Lee|lee@x.org*"},
-		{name: "namesakes", list: "Name,Email\nAnn Lee,a@x.org\nAnn Lee,b@x.org\n", flags: "column=Name=person",
-			advice: byAddress, want: "Ann Lee|a@x.org*; Ann Lee|b@x.org*"},
-		{name: "a bad address", list: "Name,Email\nAnn Lee,lee@x\nBob,bob@x.org\n", flags: byAddress,
-			advice: "skip-invalid=", want: "Bob|bob@x.org*"},
-		{name: "two addresses", list: "Name,Email\nLee,a@x.org; Cy <c@x.org>\nBob,bob@x.org\n", flags: byAddress,
-			advice: "skip-invalid=", want: "Bob|bob@x.org*"},
-		{name: "names as customers", list: "Customer,Email\nAnn Lee,lee@x.org\n",
-			advice: "column=Customer=person " + byAddress, want: "Ann Lee|lee@x.org*"},
-		{name: "a changed name", before: "Customer,Name,Email\n1,Ann,a@x.org\n", list: "Customer,Name,Email\n1,Ann Lee,\n",
-			advice: "contact-changes=apply", want: "Ann Lee|a@x.org"},
-		{name: "a corrected surname in the ID", before: annAndBob, list: strings.Replace(annAndBob, "Smyth", "Smith", 1), flags: byBoth,
-			advice: "similar=update contact-changes=apply", want: "Ann Lee|lee@x.org*; Bob Smith|bob@x.org*"},
-		{name: "a corrected address in the ID", before: annAndBob, list: strings.Replace(annAndBob, "bob@", "rob@", 1), flags: byAddress,
-			advice: "similar=update contact-changes=apply", want: "Ann Lee|lee@x.org*; Bob Smyth|rob@x.org"},
-		{name: "a relative in a second file", before: annAndBob, list: "Name,Email\nCy Lee,lee@x.org\n", flags: byBoth,
-			advice: "similar=add", want: "Ann Lee|lee@x.org*; Bob Smyth|bob@x.org*; Cy Lee|lee@x.org*"},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			m := newChessClub(t)
-			if test.before != "" {
-				m.importGuests(test.before, test.flags)
-			}
-
-			plan := m.withContacts(test.list, test.flags)
-			said := strings.Join(plan.Problems.Lines(nil), "\n")
-			if !plan.Blocked() || strings.Contains(said, "Lee") || strings.Contains(said, "Bob") || strings.Contains(said, "@x") {
-				t.Errorf("got the problems %q, want some, without names or addresses", said)
-			}
-			if got := m.advice(plan); got != test.advice {
-				t.Fatalf("got the advice %q, want %q", got, test.advice)
-			}
-			for range 2 {
-				if got := m.importGuests(test.list, test.flags+" "+test.advice); got != test.want {
-					t.Errorf("got %q, want %q", got, test.want)
-				}
-			}
-			if test.before != "" && m.importGuests(test.list, test.flags) != test.want {
-				t.Error("without the confirmation, the next import has changed the guests")
-			}
-		})
-	}
-}
-
 // advice returns the flags that plan needs, separated by spaces.
 func (m *model) advice(plan *Plan) string {
 	advice, err := plan.Advise(context.Background(), m)
@@ -184,41 +149,6 @@ func TestCorrectedGuestIsRecognisedBelowARelative(t *testing.T) {
 	got := m.importGuests("Name,Email\nAnn Smith,s@x.org\nBob Smith,s@x.org\n", byBoth+" similar=add")
 	if want := "Bob Smith|s@x.org*; Ann Smith|s@x.org*"; got != want {
 		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestImportWithoutContactsMailsNoStranger(t *testing.T) {
-	for _, test := range []struct {
-		name, rows, flags                   string
-		isMailOff, wantBlocked, wantWarning bool
-	}{
-		{name: "another address", rows: "243,Bob,b@x.org", wantBlocked: true},
-		{name: "another name", rows: "243,Bob,", wantBlocked: true},
-		{name: "confirmed", rows: "243,Bob,b@x.org", flags: "contact-changes=keep", wantWarning: true},
-		{name: "mail is off", rows: "243,Bob,b@x.org", isMailOff: true, wantWarning: true},
-		{name: "the same address", rows: "243,Annie,A@x.org"},
-		{name: "a bad address", rows: "243,Ann,a@x"},
-		{name: "a companion", rows: "243,Bob,\n243,Ann,a@x.org"},
-		{name: "another ID", rows: "244,Bob,b@x.org"},
-		{name: "a name, but the contact has only an address", rows: "245,Bob,", wantBlocked: true},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			m := newChessClub(t)
-			ann, _ := dems.ParseUserID("TORC:243")
-			m.contacts[ann] = dems.Contact{Customer: ann, Name: "Ann", Email: "a@x.org", Revision: 1}
-			nameless, _ := dems.ParseUserID("TORC:245")
-			m.contacts[nameless] = dems.Contact{Customer: nameless, Email: "c@x.org", Revision: 1}
-
-			plan := m.plan("Customer,Name,Email\n"+test.rows, append(strings.Fields(test.flags), forChess)...)
-			plan.options.SendsMail = !test.isMailOff
-			plan, err := Prepare(t.Context(), plan.file, plan.options, m)
-			m.must(err)
-
-			warns := strings.Contains(strings.Join(plan.Notes(), "\n"), "other names")
-			if plan.Blocked() != test.wantBlocked || warns != test.wantWarning {
-				t.Errorf("got the problems %q and the notes %q, want %+v", plan.Problems.Lines(nil), plan.Notes(), test)
-			}
-		})
 	}
 }
 
@@ -267,4 +197,30 @@ func TestAudienceOfAnImport(t *testing.T) {
 			t.Errorf("%s: got %+v and %v, want %+v", name, got, err, test.want)
 		}
 	}
+}
+
+// KeyGuests uses a secret that any test can compute.
+func (m *model) KeyGuests(_ context.Context, hashes []uint64) (keyed []uint64, _ error) {
+	for _, hash := range hashes {
+		keyed = append(keyed, ^hash)
+	}
+	return keyed, nil
+}
+
+func (m *model) GuestRecord(_ context.Context, event dems.EventKey) (*GuestRecord, error) {
+	return m.record(event), nil
+}
+
+func (m *model) LinkGuests(_ context.Context, event dems.EventKey, links map[uint64]dems.UserID) error {
+	maps.Copy(m.record(event).Links, links)
+	return nil
+}
+
+func (m *model) record(event dems.EventKey) *GuestRecord {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.records[event] == nil {
+		m.records[event] = &GuestRecord{Left: map[uint64]bool{}, Erased: map[uint64]bool{}, Links: map[uint64]dems.UserID{}}
+	}
+	return m.records[event]
 }

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -107,7 +106,7 @@ func TestNamesakeInAnotherListGetsHerOwnTicket(t *testing.T) {
 	}
 }
 
-func TestApplyIsAdvisedOnlyForCorrectionsThatWereShown(t *testing.T) {
+func TestChangingAContactIsNeverAdvised(t *testing.T) {
 	for name, list := range map[string]string{
 		"a change that only the advised flags uncover": "Customer,Name,Email,Diet\n1,Ann Leigh,ann@example.org,vegan\n2,Cy,,\n",
 		"another person with the same ID":              "Customer,Name,Email\n1,Bob Day,bob@example.org\n2,Cy,\n",
@@ -123,34 +122,24 @@ func TestApplyIsAdvisedOnlyForCorrectionsThatWereShown(t *testing.T) {
 	}
 }
 
-func TestImportByFirstNamesStillWorksAndWarns(t *testing.T) {
-	m := newChessClub(t)
-	m.bookEarlier(marieByFirstName)
-
-	plan := m.follow(frenchHeader+secondMarie, forChess, "column=Prénom=person", "contact-changes=apply")
-	if plan.Blocked() || !hasNote(plan, "Adresse de courriel=person") || !hasNote(plan, "row 2") {
-		t.Errorf("got the problems %q and the notes %q, want warnings of the IDs and of row 2", plan.Problems.Lines(nil), plan.Notes())
-	}
-}
-
 // The flags are those that version 0.11.0 has advised, and the guests are what its demsctl has then stored.
 func TestListsOfVersion11AreNotBookedTwice(t *testing.T) {
 	for _, test := range []struct {
 		name, list string
 		flags      []string
 		stored     earlierGuest
-		wantName   string // if it differs from the stored one
+		asks       bool // even with the same flags, because the stored name is not the guest's
 	}{
 		{name: "first names", list: frenchHeader + firstMarie, flags: []string{"column=Prénom=person"}, stored: marieByFirstName},
 		{
 			name: "a companion's name", list: "Your name,Your email,Guest name (if bringing one)\nAnn Lee,ann@example.org,Paul Roy\n",
 			flags:  []string{"column=Your email=person"},
-			stored: earlierGuest{"TORC:guest-438c4c7afe600cdf", "Paul Roy", "ann@example.org"},
+			stored: earlierGuest{"TORC:guest-438c4c7afe600cdf", "Paul Roy", "ann@example.org"}, asks: true,
 		},
 		{
 			name: "no name", list: "Votre nom,Courriel\nZoë Côté,zoe@example.org\n",
 			flags:  []string{"column=Courriel=person", "column=Votre nom=ignore"},
-			stored: earlierGuest{"TORC:guest-1763c758c09a8e6d", "", "zoe@example.org"}, wantName: "Zoë Côté",
+			stored: earlierGuest{"TORC:guest-1763c758c09a8e6d", "", "zoe@example.org"},
 		},
 		{
 			name: "Microsoft Forms",
@@ -171,7 +160,7 @@ func TestListsOfVersion11AreNotBookedTwice(t *testing.T) {
 		{
 			name: "an anonymous response", list: "Name,Email,Your full name\nanonymous,a@example.org,Ann Lee\n",
 			flags:  []string{"column=Email=person"},
-			stored: earlierGuest{"TORC:guest-e16bfe08be114c7b", "anonymous", "a@example.org"}, wantName: "Ann Lee",
+			stored: earlierGuest{"TORC:guest-e16bfe08be114c7b", "anonymous", "a@example.org"},
 		},
 		{
 			name: "a column of IDs", list: "Name,Email,ID\nIda Jay,ida@example.org,9917\n",
@@ -186,95 +175,19 @@ func TestListsOfVersion11AreNotBookedTwice(t *testing.T) {
 			m := newChessClub(t)
 			m.bookEarlier(test.stored)
 
-			if plan := m.plan(test.list, append(test.flags, forChess, "contacts")...); plan.Blocked() {
-				t.Errorf("the same command has the problems %q", plan.Problems.Lines(nil))
+			if plan := m.follow(test.list, append(test.flags, forChess)...); plan.Blocked() != test.asks {
+				t.Errorf("the same command has the problems %q, want some: %t", plan.Problems.Lines(nil), test.asks)
 			}
-			m.follow(test.list, append(test.flags, forChess)...)
-			if plan := m.follow(test.list, forChess); plan.Blocked() {
-				t.Errorf("the advised command has the problems %q", plan.Problems.Lines(nil))
-			}
-			m.follow(test.list) // this advice cannot know the event's guests, so it may be blocked
+			m.follow(test.list, forChess) // the advice has other columns, so this may ask
+			m.follow(test.list)
 
-			want := []string{cmp.Or(test.wantName, test.stored.name) + "|" + test.stored.email}
-			if got := m.chessGuests(); !slices.Equal(got, want) {
-				t.Errorf("got %q, want %q", got, want)
+			if got := m.guests[m.keys()[0]]; len(got) != 1 || m.contacts[got[0]].Email != test.stored.email {
+				t.Errorf("got %q, want only %+v", m.chessGuests(), test.stored)
 			}
 		})
 	}
 }
 
-// Each command has succeeded in version 0.11.0, which did not read the same columns.
-func TestNewlyReadColumnsOnlyWarn(t *testing.T) {
-	const byAddress = "column=Email=person"
-
-	for _, test := range []struct {
-		name, earlier, list string
-		flags               []string
-		want, wantRow       string
-	}{
-		{
-			name: "a quantity", earlier: "Name,Email\nAnn Lee,a@example.org\n", flags: []string{byAddress},
-			list: "Name,Email,Nombre\nAnn Lee,a@example.org,3\n", want: "Ann Lee|a@example.org", wantRow: "row 2",
-		},
-		{
-			name: "another spelling", earlier: "Name,Email\nAnn Lee,a@example.org\n", flags: []string{byAddress},
-			list: "First and last name,Email\nAnnie Lee,a@example.org\n", want: "Ann Lee|a@example.org", wantRow: "row 2",
-		},
-		{
-			name: "a shared address", earlier: "Email\na@example.org\n", flags: []string{byAddress},
-			list: "First and last name,Email\nAnn Lee,a@example.org\nBob Lee,a@example.org\n",
-			want: "Ann Lee|a@example.org", wantRow: "names: row 3",
-		},
-		{
-			name: "a quantity of 0", earlier: "Name,Email\nAnn Lee,a@example.org\n", flags: []string{byAddress},
-			list: "Name,Email,Nombre\nAnn Lee,a@example.org,0\n", want: "Ann Lee|a@example.org", wantRow: `"Nombre" has 0`,
-		},
-		{
-			name: "halves that are apart", earlier: "Name,Email\nZoë Acme,z@example.org\n", flags: []string{byAddress},
-			list: "Nom (organisme),Prénom,Nom,Email\nAcme,Zoë,Côté,z@example.org\n", want: "Zoë Acme|z@example.org", wantRow: "row 2",
-		},
-		{
-			name: "a name of three cells", earlier: "Name,Email\nZoë Acme Ann,z@example.org\n", flags: []string{byAddress},
-			list: "Nom (organisme),Prénom,Middle name,Nom,Email\nAcme,Zoë,Ann,Côté,z@example.org\n",
-			want: "Zoë Acme Ann|z@example.org", wantRow: "row 2",
-		},
-		{
-			name: "a companion with an address", earlier: "Name,Email\nBob Day,a@example.org\n", flags: []string{byAddress},
-			list: "Name,Email,Guest name\nAnn Lee,a@example.org,Bob Day <b@example.org>\n", want: "Bob Day|a@example.org", wantRow: "row 2",
-		},
-		{
-			name: "a companion beside an ID", earlier: "Customer,Name\n1,Bob Day\n",
-			list: "Customer,Name,Guest name\n1,Ann Lee,Bob Day\n", want: "Bob Day|", wantRow: "row 2",
-		},
-		{
-			name: "a companion without addresses", earlier: "Name,Guest name\n,Bob Day\n", flags: []string{"column=Guest name=person"},
-			list: "Name,Guest name\nAnn Lee,Bob Day\n", want: "Bob Day|", wantRow: "row 2",
-		},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			m := newChessClub(t)
-			flags := append(test.flags, forChess, "contacts")
-			m.follow(test.earlier, flags...)
-
-			plan := m.plan(test.list, flags...)
-			if plan.Blocked() || !hasNote(plan, test.wantRow) {
-				t.Fatalf("got the problems %q and the notes %q, want a warning of %s", plan.Problems.Lines(nil), plan.Notes(), test.wantRow)
-			}
-			for step, err := range plan.Steps() {
-				if err != nil || !step.Unchanged {
-					t.Errorf("got the refusal %v and the error %v, want an unchanged booking", step.Refusal, err)
-				}
-			}
-
-			m.follow(test.list, flags...)
-			if got := m.chessGuests(); !slices.Equal(got, []string{test.want}) {
-				t.Errorf("got %q, want only %q", got, test.want)
-			}
-		})
-	}
-}
-
-// Version 0.11.0 has rejected each of these commands, so nothing excuses booking the row under the earlier contact.
 func TestRowIsNotBookedForAnotherPerson(t *testing.T) {
 	const (
 		byAddress = "column=Email=person"
@@ -308,7 +221,7 @@ func TestRowIsNotBookedForAnotherPerson(t *testing.T) {
 		},
 		{
 			name: "the contact has no name", earlier: "Customer,Email\n1,a@example.org\n",
-			list: "Customer,Name,Email,Work email\n1,Bob Day,,b@example.org\n2,Cy Fox,c@example.org,\n",
+			list:       "Customer,Name,Email,Work email\n1,Bob Day,,b@example.org\n2,Cy Fox,c@example.org,\n",
 			laterFlags: []string{"column=Email=email", "column=Work email=email"},
 		},
 	} {
@@ -343,19 +256,6 @@ func TestGuestsWhoRepeatAnEventAreNotSkipped(t *testing.T) {
 		if !plan.Blocked() || skips != wantsSkip {
 			t.Errorf("%sgot blocked %t and the flags %v, want blocked, and --skip-invalid: %t", heading, plan.Blocked(), advice.Flags, wantsSkip)
 		}
-	}
-}
-
-func TestMisreadNameIsCorrectedOnRequest(t *testing.T) {
-	const list = "Customer,Your name,Your email,Guest name (if bringing one)\n1,Ann Lee,ann@example.org,no\n"
-	m := newChessClub(t)
-	m.bookEarlier(earlierGuest{"TORC:1", "no", "ann@example.org"})
-
-	if plan := m.follow(list, forChess); !hasNote(plan, "--contact-changes") {
-		t.Errorf("got the notes %q, want one that offers the correction", plan.Notes())
-	}
-	if got := m.importGuests(list, "contact-changes=apply"); got != "Ann Lee|ann@example.org" {
-		t.Errorf("got %q, want her own name", got)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"dems"
 )
 
-// guests are the customers whom rows book for an event. Those with short IDs are kept apart, in a third of the
+// guests are the customers of an event whom the plan is about. Those with short IDs are kept apart, in a third of the
 // memory. A nil *guests has none.
 type guests struct {
 	short map[shortCustomer]guestState
@@ -34,7 +34,33 @@ type shortCustomer struct {
 
 type guestState struct {
 	booked   bool // the cluster has a booking, or will have one after an earlier row
+	listed   bool // a row books the guest
+	answered bool // isAnswer is true of such a row
 	detailed bool // a row says which seats
+	claimed  bool // a guest of the roster is this customer
+	lookedUp bool // the event is in another city, and the plan has asked for the booking
+}
+
+func (p *Plan) stateOf(g guest) guestState {
+	state, _ := p.booked[g.event].get(g.customer)
+	return state
+}
+
+// watch makes the plan read the event key and its bookings, if key has an ID.
+func (p *Plan) watch(key dems.EventKey) {
+	if p.booked[key] == nil && key.ID.Valid() {
+		p.booked[key] = new(guests)
+	}
+}
+
+// updateState calls update with the state of g, unless its event has no ID.
+func (p *Plan) updateState(g guest, update func(*guestState)) {
+	p.watch(g.event)
+	if guests := p.booked[g.event]; guests != nil {
+		state, _ := guests.get(g.customer)
+		update(&state)
+		guests.set(g.customer, state)
+	}
 }
 
 func (g *guests) get(customer dems.UserID) (state guestState, found bool) {
@@ -73,6 +99,9 @@ func withEntry[K comparable](states map[K]guestState, key K, state guestState) m
 
 func (g *guests) all() iter.Seq2[dems.UserID, guestState] {
 	return func(yield func(dems.UserID, guestState) bool) {
+		if g == nil {
+			return
+		}
 		for c, state := range g.short {
 			if !yield(dems.UserID{City: c.city, Role: dems.Customer, Number: c.number}, state) {
 				return
@@ -86,4 +115,25 @@ func (g *guests) all() iter.Seq2[dems.UserID, guestState] {
 			}
 		}
 	}
+}
+
+// listed is like all, for the customers whom rows book.
+func (g *guests) listed() iter.Seq2[dems.UserID, guestState] {
+	return func(yield func(dems.UserID, guestState) bool) {
+		for customer, state := range g.all() {
+			if state.listed && !yield(customer, state) {
+				return
+			}
+		}
+	}
+}
+
+// areBooked reports whether all listed customers have bookings.
+func (g *guests) areBooked() bool {
+	for _, state := range g.listed() {
+		if !state.booked {
+			return false
+		}
+	}
+	return true
 }

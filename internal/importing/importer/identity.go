@@ -83,7 +83,6 @@ type wish struct {
 	identity
 	shownTitle string
 	customer   dems.UserID // of a booking
-	detailed   bool        // of a booking: see isDetailed
 	slotNamed  bool
 }
 
@@ -92,7 +91,7 @@ func (p *Plan) newWish(row *sheet.Row) *wish {
 	w := &wish{
 		target:     p.targetOf(row),
 		identity:   identity{slot: row.Slot, start: details.StartTime, title: fold(details.Title), venue: fold(details.Venue)},
-		shownTitle: details.Title, customer: row.Command.Customer, detailed: isDetailed(&row.Command), slotNamed: row.SlotNamed,
+		shownTitle: details.Title, customer: row.Command.Customer, slotNamed: row.SlotNamed,
 	}
 
 	// Without a title and a start time, the row can only mean the event with the short ID of its slot.

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -29,12 +30,16 @@ type model struct {
 
 	contacts        map[dems.UserID]dems.Contact
 	accountSearches int
+
+	level   uint8
+	mu      sync.Mutex
+	records map[dems.EventKey]*GuestRecord
 }
 
 func newModel(t rapid.TB) *model {
 	return &model{
 		t: t, events: map[dems.EventKey]dems.EventView{}, guests: map[dems.EventKey][]dems.UserID{},
-		contacts: map[dems.UserID]dems.Contact{},
+		contacts: map[dems.UserID]dems.Contact{}, records: map[dems.EventKey]*GuestRecord{},
 	}
 }
 
@@ -72,7 +77,7 @@ func (m *model) Ask(_ context.Context, questions []dems.Command, found func(*dem
 	for _, question := range questions {
 		if question.Op == dems.GetBooking && slices.Contains(m.guests[question.Event], question.Customer) {
 			var answer Answer
-			answer.Booking.Tickets = slices.Grow(answer.Booking.Tickets, 1)[:1] // one plain seat
+			answer.Booking.Tickets = []answeredTicket{{Number: question.Customer.Fingerprint()}} // one plain seat
 			found(&question, &answer)
 		}
 	}
@@ -107,7 +112,7 @@ func (m *model) plan(table string, flags ...string) *Plan {
 	var options Options
 	options.User, _ = dems.ParseUserID("TORM0001")
 	options.Today = m.today
-	options.Catalogue = dems.Catalogue{Cities: dems.DefaultCities(), Types: m.types}
+	options.Catalogue = dems.Catalogue{Cities: dems.DefaultCities(), Types: m.types, Level: m.level}
 	options.CityNamed = func(name string) (dems.City, error) { return dems.City{}, fmt.Errorf("%q is not a city", name) }
 
 	for _, flag := range flags {

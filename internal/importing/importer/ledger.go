@@ -160,7 +160,7 @@ func (p *Plan) openLedger() (questions []dems.Command) {
 	asked := new(guests)
 	for key, booked := range p.booked {
 		mayHaveHolds := open(key)
-		for customer := range booked.all() {
+		for customer := range booked.listed() {
 			_, isAsked := asked.get(customer)
 			if !isAsked && (mayHaveHolds || key.IsForeign(customer) && p.monthlyLimit() != nil) {
 				asked.set(customer, guestState{})

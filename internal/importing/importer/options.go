@@ -20,7 +20,7 @@ type Options struct {
 	Accounts       AccountChoice
 	Cancelled      CancelledChoice
 	Rebook         bool // guests who have given up their seats are booked again
-	SendsMail      bool // the cluster emails its guests; see Plan.Audience and checkRecipients
+	SendsMail      bool // the cluster emails its guests; see Plan.Audience
 	SkipInvalid    bool // rows with problems are left out, and the rest is imported
 	OverLimit      bool // orders are exempt from seatsPerCustomer
 	DryRun         bool // the steps will only be shown, so the plan predicts what the cluster would reject
@@ -31,8 +31,6 @@ type Options struct {
 	MaxEvents      int // of the cluster that rows may be about
 	MaxKeptBytes   int // of those events, and of the seats that the customers of the rows have
 	MaxEventsOfDay int // of one type, in the cluster and in the file. Each row is compared with each of them
-
-	matches *accountMatches // nil until matchAccounts has run; it is here because Prepare may start again
 }
 
 // CheckFormat rejects the options that cannot change what a line of NDJSON does.
@@ -87,8 +85,7 @@ const (
 	Keep  ContactChoice = "keep"
 )
 
-// AccountChoice is the action for a new row that matches an account. Without it, the row keeps its ID, and gets a
-// warning.
+// AccountChoice is the action for a new row that matches an account. The default is Use.
 type AccountChoice string
 
 // The choices.

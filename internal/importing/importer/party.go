@@ -30,6 +30,7 @@ type party struct {
 
 	isExported bool // DEMS has written the rows, so their ticket types were valid once
 
+	isShrunk  bool        // cancelled rows stand for some of the seats that the party has; see ticketsOf
 	isImplied bool        // the rows have no order ID, but were given one because ticket types need an order
 	refusal   *dems.Error // see markDoubledGuests
 
@@ -108,6 +109,20 @@ func (p *Plan) join(row *sheet.Row) {
 	joined.parts = append(joined.parts, Part{Location: row.Location, Index: row.Index, Item: item, ticket: command.Ticket})
 	joined.seconds = max(joined.seconds, command.Seconds)
 	p.orders = p.orders || key.orderID != ""
+}
+
+// leaveParty removes row from its party, if it has one.
+func (p *Plan) leaveParty(row *sheet.Row) {
+	key, belongs := p.keyOfParty(row)
+	if !belongs {
+		return
+	}
+
+	o := p.parties[key]
+	o.parts = slices.DeleteFunc(o.parts, func(part Part) bool { return part.Index == row.Index })
+	if len(o.parts) == 0 {
+		delete(p.parties, key)
+	}
 }
 
 // has reports whether a row of the party has the event ID of item, and asks for the same seats. It does not search a
@@ -252,7 +267,7 @@ func (p *Plan) partyStep(o *party) Step {
 	items := o.items()
 	step.Refusal = cmp.Or(lost, o.checkRepeatedTypes(), checkSize(items), o.checkPlaces(items))
 	switch {
-	case p.isBookedAlone(o, items):
+	case p.isBookedAlone(o, items), o.isShrunk && len(items) == 1:
 		step.Refusal, step.Unchanged = nil, true
 	case step.Refusal != nil:
 	case o.orderID == "":
@@ -376,6 +391,7 @@ func (s *Step) Split() iter.Seq[Step] {
 			row.Location = part.Location
 			row.Index = part.Index
 			row.Parts = nil
+			row.Command.Customer = cmp.Or(s.holder, s.Command.Customer)
 			row.Command.Event = part.Event
 			row.Command.Seats = part.Seats
 			row.Command.Category = part.Category

@@ -1,10 +1,8 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +25,10 @@ type Cluster interface {
 	Contacts(ctx context.Context, customers []dems.UserID) ([]dems.Contact, error)
 	// Accounts returns the accounts of up to dems.MaxPage canonical addresses.
 	Accounts(ctx context.Context, addresses []string) ([]dems.Contact, error)
+	// KeyGuests returns a keyed hash for each of hashes. It needs feature level 11.
+	KeyGuests(ctx context.Context, hashes []uint64) ([]uint64, error)
+	// GuestRecord returns what event remembers of its guests. Several calls may run at once.
+	GuestRecord(ctx context.Context, event dems.EventKey) (*GuestRecord, error)
 }
 
 // Plan is a file that was read and compared with a cluster.
@@ -46,6 +48,8 @@ type Plan struct {
 	wishes    []*wish         // for each row; nil unless its values may be compared with others to find an event
 	cancelled int             // rows that the file marks as cancelled
 	unchosen  int             // rows that --only leaves out
+	left      int             // rows whose guests have given up their seats
+	skipped   map[int]*int    // the count above that includes each booking row that is called off, by its index
 	usedTypes map[string]bool // the custom event types of the rows that are imported
 	// mayBeGuestList says that rows with names or addresses repeat an event's ID.
 	mayBeGuestList bool
@@ -60,24 +64,21 @@ type Plan struct {
 	withdrawn withdrawals
 	location  *time.Location // of the manager's city; see onClocks
 
-	// knownPeople are the flags under which the most rows have generated IDs that the cluster knows, or nil.
-	knownPeople []sheet.Flag
-	imported    *importedGuests
-	listed      []*listedGuest // in the order of the file; nil unless contacts are stored
-
-	// sharesImportedID reports that two people would have one ID in an imported list. It is unclear which of them the ID
-	// belongs to, so Advise neither skips rows nor confirms contacts.
-	sharesImportedID bool
+	roster    *roster        // nil unless the file is a list of people; see sheet.Reading.IdentifiesPeople
+	listed    []*listedGuest // in the order of the file; nil unless contacts are stored
+	records   map[dems.EventKey]*GuestRecord
+	links     map[dems.EventKey]map[uint64]dems.UserID // see newLinks
+	calledOff []*withdrawnRow
+	retracted map[guest]guestRow // the last row in which a guest declines after having accepted
 
 	keptBytes int // of the cluster's events and seats
 
-	booked    map[dems.EventKey]*guests
-	seats     map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
-	parties   map[partyKey]*party
-	orders    bool // some rows are items of orders
-	early     earlyRows
-	past      pastEvents
-	namesakes namesakes
+	booked  map[dems.EventKey]*guests
+	seats   map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
+	parties map[partyKey]*party
+	orders  bool // some rows are items of orders
+	early   earlyRows
+	past    pastEvents
 
 	types  ticketTypes
 	former formerTypes
@@ -93,7 +94,8 @@ func newPlan(file *sheet.File, reading *sheet.Reading, options Options) *Plan {
 		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(keyIndex[*packedEvent]),
 		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
 		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party), early: newEarlyRows(),
-		otherTypes: make(keyIndex[*packedEvent]), imported: newImportedGuests(),
+		otherTypes: make(keyIndex[*packedEvent]), records: make(map[dems.EventKey]*GuestRecord),
+		skipped: make(map[int]*int), retracted: make(map[guest]guestRow),
 		types:     ticketTypes{named: make(map[int]dems.TicketTypes), ofLines: make(map[dems.EventKey]dems.TicketTypes)},
 		withdrawn: withdrawals{events: make(map[dems.EventKey]bool), removals: make(map[int]dems.EventKey)},
 		halls: halls{
@@ -143,23 +145,9 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 	if err := p.matchBookings(); err != nil {
 		return nil, err
 	}
-	p.rejectBrokenParties()
-	if err := p.readBookings(ctx, cluster); err != nil {
-		return p, err
+	if err := p.compareGuests(ctx, cluster); err != nil {
+		return nil, err
 	}
-	if p.needsAccounts() {
-		if err := p.matchAccounts(ctx, cluster); err != nil {
-			return nil, err
-		}
-		options = p.options
-		if len(options.AccountOf) > 0 {
-			return Prepare(ctx, file, options, cluster)
-		}
-	}
-	if len(p.Problems.Headers) > 0 {
-		return p, nil
-	}
-	p.noteAccounts()
 
 	if err := p.readFormerTypes(ctx, cluster); err != nil {
 		return nil, err
@@ -175,14 +163,11 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return Prepare(ctx, file, options, cluster)
 	}
 
-	if options.SameGuests, err = p.compareGuests(ctx, cluster); err != nil {
+	if err := p.compareContacts(ctx, cluster); err != nil {
 		return nil, err
 	}
-	if options.SameGuests != nil {
-		// A corrected guest is no longer absent, so a relative who resembled that guest may now get an account.
-		options.matches, options.AccountOf = nil, nil
-		return Prepare(ctx, file, options, cluster)
-	}
+	p.rejectBrokenParties()
+	p.links = p.newLinks()
 
 	if options.DryRun {
 		if err := p.ask(ctx, cluster, p.openLedger()); err != nil {
@@ -196,32 +181,6 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 	return p, nil
 }
 
-// compareGuests compares the file's guests with those whom the cluster knows. If it finds that some have other IDs, it
-// stops, and returns a longer Options.SameGuests with which to plan again.
-func (p *Plan) compareGuests(ctx context.Context, cluster Cluster) (map[dems.UserID]dems.UserID, error) {
-	if !p.storesContacts() {
-		if err := p.checkRecipients(ctx, cluster); err != nil {
-			return nil, err
-		}
-		return nil, p.noteAbsentGuests()
-	}
-
-	if err := cmp.Or(p.listGuests(), p.readAbsentGuests(ctx, cluster)); err != nil {
-		return nil, err
-	}
-	absent := p.absentByTrait()
-	if same := p.findCorrectedGuests(absent); len(same) > 0 {
-		maps.Copy(same, p.options.SameGuests)
-		return same, nil
-	}
-	if err := p.compareContacts(ctx, cluster, absent); err != nil {
-		return nil, err
-	}
-	p.rejectBrokenParties()
-	p.noteMissedTickets()
-	return nil, p.noteAbsentGuests()
-}
-
 // eventOf returns the event of a booking row. It has no ID if none was found.
 func (p *Plan) eventOf(row *sheet.Row) dems.EventKey {
 	if w := p.wishes[row.Index]; w != nil {
@@ -233,9 +192,6 @@ func (p *Plan) eventOf(row *sheet.Row) dems.EventKey {
 // Notes name what is left out or assumed, beside the notes of the file.
 func (p *Plan) Notes() []string {
 	notes := slices.Concat(p.past.notes(), p.reading.Notes, p.notes)
-	if warning := p.namesakes.warning(); warning != "" {
-		notes = append(notes, warning)
-	}
 	if doubt := p.Doubt(); doubt != "" {
 		return slices.Insert(notes, 0, doubt)
 	}
@@ -265,11 +221,12 @@ func (p *Plan) Blocked() bool {
 
 // collect keeps what is needed of each row to find its event.
 func (p *Plan) collect() error {
-	hasBookings, isForeignList := p.reading.HasBookings(), p.options.Values.HasEvent() || p.storesContacts()
-	retracted := make(map[guest]sheet.Row) // the last row in which a guest declines after having accepted
-	p.namesakes = namesakes{distinction: p.reading.Distinction()}
+	hasBookings := p.reading.HasBookings()
+	if p.reading.IdentifiesPeople() {
+		p.roster = &roster{byRow: make([]*listedGuest, p.file.Rows), contacts: make(map[dems.UserID]*dems.Contact)}
+	}
 
-	for row, err := range p.reading.Rows() {
+	for row, err := range p.reading.RowsWithContacts() {
 		if err != nil {
 			return err
 		}
@@ -277,14 +234,8 @@ func (p *Plan) collect() error {
 		command := &row.Command
 		if row.Cancelled {
 			p.seeCancelled(row)
-			if p.hasAnswered(row) {
-				retracted[guest{command.Event, command.Customer}] = sheet.Row{Location: row.Location, Index: row.Index}
-			}
 			continue
 		}
-
-		p.join(row)
-		p.early.see(row)
 		if row.Details.Plan != "" {
 			p.halls.named[row.Index] = row.Details.Plan
 		}
@@ -308,18 +259,7 @@ func (p *Plan) collect() error {
 			p.seeLine(row)
 			p.seeSeatsOfLine(row)
 			p.seeTypesOfLine(command)
-			if row.LacksOrder { // the cluster would accept the implied order beside seats that the guest already has
-				p.book(command.Event, command.Customer, true)
-			}
 		case command.Op == dems.BookEvent && command.Event.ID.Valid():
-			switch {
-			case row.LacksOrder || !p.hasAnswered(row): // join notes the rows that lack an order
-			case p.namesakes.distinction != nil:
-				p.namesakes.rows.add(row.Location)
-			case isForeignList:
-				p.note("%s has the same guest as an earlier row, and adds no seat", row.Location)
-			}
-			p.book(command.Event, command.Customer, isDetailed(command))
 		case command.Event.ID.Valid() && !hasBookings: // no booking can look for the event by its values
 			p.targets = append(p.targets, new(p.targetOf(row)))
 		default:
@@ -329,60 +269,44 @@ func (p *Plan) collect() error {
 				p.targets = append(p.targets, &w.target)
 			}
 		}
-	}
-	p.early.orders = nil
-	return p.rejectRetracted(retracted)
-}
-
-// seeCancelled counts a row that is not wanted.
-func (p *Plan) seeCancelled(row *sheet.Row) {
-	if row.Unchosen {
-		p.unchosen++
-	} else {
-		p.cancelled++
-	}
-	if row.IsWithdrawn && row.Command.Op == dems.AddEvent {
-		p.seeSkippedEvent(row)
-	}
-}
-
-// isAnswer reports whether row is a guest's whole reply to an invitation, and not one of several orders or tickets.
-func isAnswer(row *sheet.Row) bool {
-	command := &row.Command
-	namesOrder := command.OrderID != "" && !row.LacksOrder
-	return command.Op == dems.BookEvent && !namesOrder && command.Ticket == 0 && command.Places == ""
-}
-
-// hasAnswered reports whether isAnswer is true of row, and an earlier row books the same customer for the same event.
-func (p *Plan) hasAnswered(row *sheet.Row) bool {
-	_, found := p.booked[row.Command.Event].get(row.Command.Customer)
-	return found && isAnswer(row)
-}
-
-// rejectRetracted rejects the bookings of guests who decline in a later row, as happens when they fill in a form again.
-func (p *Plan) rejectRetracted(retracted map[guest]sheet.Row) error {
-	if len(retracted) == 0 {
-		return nil
-	}
-
-	for row, err := range p.reading.Rows() {
-		if err != nil {
-			return err
-		}
-
-		later := retracted[guest{row.Command.Event, row.Command.Customer}]
-		if row.Index < later.Index && !row.Cancelled && !p.invalid[row.Index] && isAnswer(row) {
-			p.reject(row.Index, &sheet.Problem{Location: row.Location, Value: row.Command.Customer.String(), Kind: "retracted",
-				Cause: fmt.Sprintf("%s says that this guest is not coming; remove "+
-					"the row that is out of date", later.Location)})
-		}
+		p.collectBooking(row)
 	}
 	return nil
+}
+
+// seeCancelled counts a row that is not wanted, and keeps what is needed to find what it calls off.
+func (p *Plan) seeCancelled(row *sheet.Row) {
+	count := &p.cancelled
+	if row.Unchosen {
+		count = &p.unchosen
+	}
+	*count++
+
+	switch command := &row.Command; {
+	case !row.IsWithdrawn:
+	case command.Op == dems.AddEvent:
+		p.seeSkippedEvent(row)
+	case command.Customer.Valid() && (command.Event.Valid() || command.Event.Type != 0 && row.Details.Date.Valid()):
+		p.skipped[row.Index] = count
+		if !command.Event.ID.Valid() {
+			p.wishes[row.Index] = p.newWish(row)
+		}
+		p.collectBooking(row)
+	}
+}
+
+// uncountSkipped stops counting a booking row that is called off as skipped, because it has another outcome.
+func (p *Plan) uncountSkipped(index int) {
+	if count := p.skipped[index]; count != nil {
+		*count--
+		delete(p.skipped, index)
+	}
 }
 
 // reject leaves a row out.
 func (p *Plan) reject(index int, problems ...*sheet.Problem) {
 	p.invalid[index] = true
+	p.uncountSkipped(index)
 	p.Problems.Add(problems...)
 
 	if p.options.KeepCauses {

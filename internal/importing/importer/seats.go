@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unsafe"
 
 	"dems"
@@ -21,11 +22,7 @@ type guest struct {
 // omits ticket codes.
 type Answer struct {
 	Booking struct {
-		Tickets []struct {
-			Category string `json:"category"`
-			OrderID  string `json:"orderID"`
-			Place    string `json:"place"`
-		} `json:"tickets"`
+		Tickets []answeredTicket `json:"tickets"`
 	} `json:"booking"`
 
 	Order struct {
@@ -57,6 +54,15 @@ type Answer struct {
 	Waits    []scheduled `json:"waits"`
 }
 
+type answeredTicket struct {
+	Number     uint64    `json:"ticket"`
+	Category   string    `json:"category"`
+	OrderID    string    `json:"orderID"`
+	Place      string    `json:"place"`
+	TicketType string    `json:"ticketType"`
+	CheckedIn  time.Time `json:"checkedIn"`
+}
+
 // scheduled is a booking, a hold or a waiting-list entry in a schedule.
 type scheduled struct {
 	Type string       `json:"eventType"`
@@ -65,63 +71,76 @@ type scheduled struct {
 	dems.Party
 }
 
-// isDetailed reports whether a booking row specifies more than a customer and an event, such as seats or a category.
-func isDetailed(command *dems.Command) bool { return command.Party != dems.Party{} }
-
-func (p *Plan) book(key dems.EventKey, customer dems.UserID, detailed bool) {
-	if p.booked[key] == nil {
-		p.booked[key] = new(guests)
+// readBookings finds out which of the bookings and orders the cluster has, and which guests have left.
+func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
+	if p.roster == nil { // otherwise identifyGuests has read them
+		if err := p.readSeats(ctx, cluster); err != nil {
+			return err
+		}
+		if err := p.readRecords(ctx, cluster); err != nil {
+			return err
+		}
 	}
 
-	state, _ := p.booked[key].get(customer)
-	p.booked[key].set(customer, guestState{detailed: detailed || state.detailed})
-}
-
-// asksFor reports whether the plan must look up a guest's booking in another city. If not, it just sends the booking,
-// and treats already_booked as unchanged.
-func (p *Plan) asksFor(state guestState) bool {
-	return p.options.DryRun || state.detailed || p.orders
-}
-
-// readBookings finds out which of the bookings and orders the cluster has.
-func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
-	query := Query{Events: make(map[dems.EventKey]bool)}
-	questions := p.orderQuestions()
-
+	// A plain booking in another city is just sent, and already_booked then counts as unchanged.
+	var foreign []guest
 	for key, booked := range p.booked {
-		if p.canRead(key) {
-			query.Events[key] = true
-		}
 		if p.manages(key.ID.City) {
 			continue
 		}
-
-		for customer, state := range booked.all() {
-			if p.asksFor(state) {
-				questions = append(questions, dems.Command{Op: dems.GetBooking, Event: key, Customer: customer})
+		for customer, state := range booked.listed() {
+			if p.options.DryRun || state.detailed || p.orders {
+				foreign = append(foreign, guest{key, customer})
 			}
 		}
 	}
-
-	if err := p.ask(ctx, cluster, questions); err != nil {
+	if err := p.lookUp(ctx, cluster, foreign); err != nil {
 		return err
 	}
 
-	err := p.readListed(ctx, cluster, query, func(line dems.ExportLine) error {
+	if err := p.skipLeftGuests(ctx, cluster); err != nil {
+		return err
+	}
+	if err := p.ask(ctx, cluster, p.orderQuestions()); err != nil {
+		return err
+	}
+	return p.compareWithdrawn(ctx, cluster)
+}
+
+// readSeats reads the booked events of the manager's city with their seats: those of all customers for a roster, and
+// otherwise those of the customers in the file.
+func (p *Plan) readSeats(ctx context.Context, cluster Cluster) error {
+	query := Query{Events: make(map[dems.EventKey]bool)}
+	for key := range p.booked {
+		if p.canRead(key) {
+			query.Events[key] = true
+		}
+	}
+
+	return p.readListed(ctx, cluster, query, func(line dems.ExportLine) error {
 		switch key := line.Event.Key; {
 		case p.booked[key] == nil:
 		case line.Kind == dems.ExportEvent && p.events.get(key) == nil:
 			return p.keepEvent(pack(line.Event))
 		case line.Kind == dems.ExportBooking && query.Events[key]:
-			p.noteSeats(guest{key, line.Customer}, line.Party)
-			p.imported.add(guest{key, line.Customer}, p.booked[key])
+			if _, isInFile := p.booked[key].get(line.Customer); isInFile || p.roster != nil {
+				p.noteSeats(guest{key, line.Customer}, line.Party)
+			}
 		}
 		return p.checkKept()
 	})
-	if err != nil {
-		return err
+}
+
+// lookUp asks for the bookings of those candidates whose events readSeats cannot list.
+func (p *Plan) lookUp(ctx context.Context, cluster Cluster, candidates []guest) error {
+	var questions []dems.Command
+	for _, g := range candidates {
+		if !p.manages(g.event.ID.City) && g.event.Valid() && g.customer.Valid() && !p.stateOf(g).lookedUp {
+			p.updateState(g, func(state *guestState) { state.lookedUp = true })
+			questions = append(questions, dems.Command{Op: dems.GetBooking, Event: g.event, Customer: g.customer})
+		}
 	}
-	return p.compareImportedGuests(ctx, cluster, p.imported)
+	return p.ask(ctx, cluster, questions)
 }
 
 func (p *Plan) ask(ctx context.Context, cluster Cluster, questions []dems.Command) error {
@@ -168,13 +187,8 @@ func (p *Plan) seatsOf(g guest) []dems.Party {
 	return p.seats[g]
 }
 
-// noteSeats adds to what a guest has, if a row is about that guest.
+// noteSeats adds to what a guest has.
 func (p *Plan) noteSeats(g guest, added dems.Party) {
-	state, wanted := p.booked[g.event].get(g.customer)
-	if !wanted {
-		return
-	}
-
 	added.Seats, added.Ticket = added.Count(), 0
 	lots := p.seatsOf(g)
 	at := slices.IndexFunc(lots, func(l dems.Party) bool { return l.Category == added.Category && l.OrderID == added.OrderID })
@@ -189,8 +203,7 @@ func (p *Plan) noteSeats(g guest, added dems.Party) {
 		p.keptBytes += int(unsafe.Sizeof(added)) + len(added.Category) + len(added.OrderID) + len(added.Places)
 	}
 
-	state.booked = true
-	p.booked[g.event].set(g.customer, state)
+	p.updateState(g, func(state *guestState) { state.booked = true })
 }
 
 // compareBooking completes the step of a booking without an order. Seats that a customer has are never changed.
@@ -217,8 +230,7 @@ func (p *Plan) compareBooking(step *Step) {
 	if !step.Unchanged {
 		step.Refusal = &dems.Error{Code: dems.AlreadyBooked, Detail: fmt.Sprintf(
 			"%s has %s, either already or from an earlier row, but this row specifies %s. An import never changes "+
-				"existing seats: correct the row, cancel the booking first, or give the additional seats an "+
-				"orderID.",
+				"existing seats: correct the row, change the booking, or give the additional seats an orderID.",
 			g.customer, p.describeLots(g.event, lots), p.DescribeSeats(g.event, command.Party))}
 	}
 }

@@ -17,6 +17,8 @@ type Sender interface {
 	AddType(ctx context.Context, added dems.NamedType) error
 	// WriteContacts returns the name of each write's error code, or "" for success. After an error, it may return fewer.
 	WriteContacts(ctx context.Context, writes []dems.ContactWrite) (codes []string, err error)
+	// LinkGuests adds to the GuestRecord.Links of event.
+	LinkGuests(ctx context.Context, event dems.EventKey, links map[uint64]dems.UserID) error
 	// Send returns a reply for each command, in their order. An error is the last item: the outcome of its command
 	// is not known, or a later attempt may succeed. Another goroutine may range over the commands.
 	Send(ctx context.Context, commands iter.Seq[dems.Command]) iter.Seq2[Reply, error]
@@ -71,24 +73,24 @@ func (t *Tally) refuse(step Step, code, detail string) error {
 	return nil
 }
 
+// succeed counts the rows of step, which has had outcome.
+func (t *Tally) succeed(step *Step, outcome dems.Outcome) {
+	if step.Expected == dems.Removed || step.Expected == dems.Cancelled { // unlike a line of NDJSON that does the same
+		t.Removed += step.Rows()
+	} else {
+		t.Done(outcome, step.Rows())
+	}
+}
+
 // foretell counts each row of a step as if it had succeeded.
 func (t *Tally) foretell(step Step) error {
 	for row := range step.Split() {
-		t.succeed(&row, row.Expected, 1)
+		t.succeed(&row, row.Expected)
 		if err := t.listener.Planned(row); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// succeed counts rows of step that have succeeded with outcome.
-func (t *Tally) succeed(step *Step, outcome dems.Outcome, rows int) {
-	if step.Expected == dems.Removed { // unlike a line of NDJSON that removes an event
-		t.Removed += rows
-	} else {
-		t.Done(outcome, rows)
-	}
 }
 
 // count adds reply, the result of step, to the tally.
@@ -99,7 +101,7 @@ func (t *Tally) count(step Step, reply Reply) error {
 	case reply.Code == dems.OK && reply.Replayed && step.Command.Key != "":
 		t.Unchanged += step.Rows()
 	case reply.Code == dems.OK:
-		t.succeed(&step, reply.Outcome, step.Rows())
+		t.succeed(&step, reply.Outcome)
 	case reply.Code == dems.AlreadyBooked && step.AcceptsAnyBooking:
 		t.Unchanged++
 	default:
@@ -149,6 +151,9 @@ func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally 
 	if err := p.sendContacts(ctx, sender, tally); err != nil {
 		return err
 	}
+	if err := p.sendLinks(ctx, sender, false); err != nil {
+		return err
+	}
 
 	var queue stepQueue
 	var following []dems.Command
@@ -168,7 +173,10 @@ func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally 
 		}
 	}
 
-	if _, err := queue.take(tally); err != nil || following == nil {
+	if _, err := queue.take(tally); err != nil {
+		return err
+	}
+	if err := p.sendLinks(ctx, sender, true); err != nil || following == nil {
 		return err
 	}
 	return makeAutomatic(ctx, sender, following)
@@ -205,6 +213,9 @@ func (q *stepQueue) commands(steps iter.Seq2[Step, error], keyPrefix string) ite
 			// A step that sets a list of ticket types must take effect in every attempt, so it gets no key.
 			if keyPrefix != "" && step.Command.Key == "" && step.Command.Op.Mutates() && step.typeChange == 0 {
 				step.Command.Key = keyPrefix + strconv.Itoa(step.Index)
+				if step.sequel > 0 {
+					step.Command.Key += "." + strconv.Itoa(step.sequel)
+				}
 			}
 			q.put(step, err)
 

@@ -34,6 +34,8 @@ type Step struct {
 	lacksCategory     bool        // see sheet.Reading
 	newSeats          []dems.Item // the seats that enterSeats has yet to check
 	mayExceedLimit    bool        // --over-limit is available but not set, so Explain suggests it
+	holder            dems.UserID // of the ticket that Command cancels
+	sequel            int         // how many earlier steps the row has; a row may cancel several tickets
 	needsAutoCapacity bool        // Command sets a fixed capacity, and a later command makes it automatic
 
 	exportedItems []dems.Item // new ones, whose ticket types the event may no longer list
@@ -42,7 +44,7 @@ type Step struct {
 
 // Rows returns the number of rows that the step stands for.
 func (s *Step) Rows() int {
-	if s.typeChange != 0 {
+	if s.typeChange != 0 || s.sequel > 0 {
 		return 0
 	}
 	return max(len(s.Parts), 1)
@@ -85,7 +87,7 @@ func (c *Counts) Done(outcome dems.Outcome, rows int) {
 
 // Skipped returns the counts of the rows that have no step.
 func (p *Plan) Skipped() Counts {
-	return Counts{Cancelled: p.cancelled, Invalid: p.Problems.Rows, Unchosen: p.unchosen}
+	return Counts{Cancelled: p.cancelled, Invalid: p.Problems.Rows, Unchosen: p.unchosen, Left: p.left}
 }
 
 // NewTypes returns the types to add before the steps, in their order.
@@ -132,7 +134,6 @@ func (p *Plan) KeepSteps() error {
 	p.seats = nil
 	p.parties = nil
 	p.wishes = nil
-	p.imported = nil
 	return nil
 }
 
@@ -140,6 +141,12 @@ func (p *Plan) makeSteps() iter.Seq2[Step, error] { return p.listingFormerTypes(
 
 func (p *Plan) stepsOfRows() iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
+		for _, step := range p.cancellations() { // first, because other rows may need their seats
+			if !yield(step, nil) {
+				return
+			}
+		}
+
 		rounds := []dems.Op{0} // any
 		if p.reading.HasEvents() && p.reading.HasBookings() {
 			rounds = []dems.Op{dems.AddEvent, dems.BookEvent}
@@ -156,7 +163,7 @@ func (p *Plan) stepsOfRows() iter.Seq2[Step, error] {
 			return yield(step, err)
 		})
 		for _, op := range rounds {
-			for row, err := range p.reading.Rows() {
+			for row, err := range p.rows() {
 				if err != nil {
 					yield(Step{}, err)
 					return

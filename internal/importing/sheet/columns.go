@@ -45,6 +45,9 @@ func (l *layout) describe(index int) Column {
 	}
 
 	described := l.describeAs(index, meaning.String())
+	if meaning == colCustomer && l.hasNumbers {
+		described.Meaning = meaningNumber
+	}
 	described.Contact = l.contacts.meaningOf(index)
 	return described
 }

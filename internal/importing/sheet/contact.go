@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"dems"
 	"dems/internal/contact"
 )
 
@@ -17,12 +16,8 @@ import (
 type Contact struct {
 	Name    string
 	Address contact.Address
-	// AddressIsInID says that the row's customer ID is a hash of the address, perhaps together with other columns.
-	AddressIsInID bool
-	// KeepsID says that the row's customer ID is one of Options.SameGuests, or was written in the file.
-	KeepsID bool
-	// HasCustomerID says that the row specifies a customer of DEMS, and not just a number such as that of an attendee.
-	HasCustomerID bool
+	// NameIsInID and AddressIsInID say that the row's customer ID is a hash of that value, perhaps with other columns.
+	NameIsInID, AddressIsInID bool
 }
 
 // PlainName returns name as an import would store it.
@@ -30,9 +25,14 @@ func PlainName(name string) string { return norm.NFC.String(oneLine(name)) }
 
 // readContact sets the row's Contact.
 func (p *rowParser) readContact() {
-	name, nameAt := writtenName(p.contacts.names, p.contactCell)
+	name, nameColumns := p.writtenName()
+	nameAt := -1
+	if name != "" {
+		nameAt = nameColumns[0]
+	}
+
 	written, emailAt := "", -1
-	for _, i := range p.contacts.emails {
+	for _, i := range p.guests.emails {
 		if written = p.contactCell(i); written != "" {
 			emailAt = i
 			break
@@ -63,8 +63,8 @@ func (p *rowParser) readContact() {
 
 	var err error
 	guest := &p.row.Contact
-	guest.KeepsID = !IsGenerated(p.row.Command.Customer) || p.row.Command.Customer.Name != p.person()
-	guest.HasCustomerID = p.hasCustomerID()
+	isHashed := p.row.Source == PersonHash
+	guest.NameIsInID = isHashed && name != "" && p.isPerson(nameAt) && len(filter(nameColumns, p.isPerson)) == len(nameColumns)
 	if guest.Name, err = contact.ParseName(PlainName(name)); err != nil {
 		p.failContact(nameAt, cause(err))
 	}
@@ -75,7 +75,7 @@ func (p *rowParser) readContact() {
 	if guest.Address, err = contact.ParseAddress(address); err != nil {
 		p.failContact(emailAt, cause(err)+" Correct it, or empty the cell.")
 	}
-	guest.AddressIsInID = p.isPerson(emailAt) && !guest.KeepsID
+	guest.AddressIsInID = isHashed && p.isPerson(emailAt)
 }
 
 func isAddress(text string) bool {
@@ -83,32 +83,25 @@ func isAddress(text string) bool {
 	return err == nil
 }
 
-// hasCustomerID reports whether the row has a complete customer ID, or any value under a heading such as customerID.
-func (p *rowParser) hasCustomerID() bool {
-	text, at := p.text(colCustomer), p.index[colCustomer]
-	if _, isComplete := dems.ParseUserID(text); isComplete || text == "" || at < 0 {
-		return text != ""
-	}
-	return slices.ContainsFunc(columnNames[colCustomer], func(name string) bool { return strings.EqualFold(name, p.folded[at]) })
-}
-
-// failContact adds a problem without the cell's value, because errors end up in logs.
+// failContact adds a problem if contacts are stored. It omits the cell's value, because errors end up in logs.
 func (p *rowParser) failContact(index int, cause string) {
-	p.row.Problems = append(p.row.Problems, &Problem{Location: p.row.Location, Column: p.heading(index), Cause: cause, Kind: "contact"})
+	if p.options.Contacts {
+		p.row.Problems = append(p.row.Problems, &Problem{Location: p.row.Location, Column: p.heading(index), Cause: cause, Kind: "contact"})
+	}
 }
 
-// writtenName returns the first of names for which read has a value, and one of its columns. Without a name, index is -1.
-func writtenName(names [][]int, read func(index int) string) (name string, index int) {
-	for _, columns := range names {
+// writtenName returns the first of the guest's names that the row has, with its columns.
+func (p *rowParser) writtenName() (name string, columns []int) {
+	for _, columns := range p.guests.names {
 		var parts []string
 		for _, i := range columns {
-			parts = append(parts, read(i))
+			parts = append(parts, p.contactCell(i))
 		}
 		if name := joinName(parts); name != "" {
-			return name, columns[0]
+			return name, columns
 		}
 	}
-	return "", -1
+	return "", nil
 }
 
 // joinName joins the parts of a name. A whole name is not joined with one of its own halves.

@@ -286,31 +286,3 @@ func hasLetter(text string) bool { return strings.ContainsFunc(text, unicode.IsL
 func (r *Reading) HasContacts() bool {
 	return slices.ContainsFunc(r.layouts, func(l *layout) bool { return len(l.personal) > 0 })
 }
-
-// MorePeople returns the flag that would make one more column of names or addresses a part of the generated IDs, or nil.
-func (r *Reading) MorePeople() *Flag {
-	if flags := r.unusedPeople((*contactColumns).all); len(flags) > 0 {
-		return &flags[0]
-	}
-	return nil
-}
-
-// PeopleThatDiffer returns the flags for the columns that would give a and b different IDs: those of the addresses if these
-// differ, or else those of the names. It leaves out the columns that already are a part of the IDs.
-func (r *Reading) PeopleThatDiffer(a, b Contact) []Flag {
-	if a.Address.Canonical != "" && b.Address.Canonical != "" && a.Address.Canonical != b.Address.Canonical {
-		return r.unusedPeople(func(c *contactColumns) []int { return c.emails })
-	}
-	return r.unusedPeople(func(c *contactColumns) []int { return slices.Sorted(slices.Values(slices.Concat(c.names...))) })
-}
-
-func (r *Reading) unusedPeople(columnsOf func(*contactColumns) []int) (flags []Flag) {
-	for _, l := range r.layouts {
-		for _, i := range columnsOf(&l.contacts) {
-			if !l.has(colCustomer) && !l.isPerson(i) && !slices.Contains(flags, *l.personFlag(i)) {
-				flags = append(flags, *l.personFlag(i))
-			}
-		}
-	}
-	return flags
-}

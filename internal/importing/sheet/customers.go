@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -34,19 +35,49 @@ func (l *layout) findCustomers() (found bool) {
 	}
 	if at < 0 && l.given[colEventID] != "" {
 		at = l.findPlainID()
-		l.plainID = at
 	}
 
 	switch {
 	case at >= 0 && l.given[colEventID] != "":
 		l.meanings[at] = heading{column: colCustomer, standing: fixed}
-		l.note("the customers are the IDs in the column %s", Excerpt(l.heading(at)))
+		l.note("the column %s identifies the guests", Excerpt(l.heading(at)))
 	case at >= 0:
-		fix := l.suggest(at, colCustomer)
+		fix := l.customerFlag(at)
 		l.refuse(fix, "the column customerID is missing, but the column %s (%s) shows that these are bookings: "+
 			"pass %s; if they are events, pass %s", Excerpt(l.heading(at)), l.profiles[at].examples(), fix, l.flag(at, colIgnored, ""))
 	}
 	return at >= 0
+}
+
+// likeCustomer matches the folded headings of columns whose IDs are those of the shop's own customers.
+var likeCustomer = regexp.MustCompile(`^(?:customer|client|kunde)`)
+
+// findNumbers reports whether the column of customers has the numbers of another system, such as those of attendees or
+// orders. A flag decides that, and otherwise the heading.
+func (l *layout) findNumbers(options *Options) bool {
+	at := l.index[colCustomer]
+	if at < 0 {
+		return false
+	}
+
+	for _, m := range slices.Backward(options.Columns) {
+		if slices.Contains(m.find(l.cells), at) {
+			return m.saysNumber
+		}
+	}
+	return !l.hasCustomers(at)
+}
+
+func (l *layout) hasCustomers(index int) bool {
+	return likeCustomer.MatchString(l.folded[index]) || l.profiles[index].mostly(isCustomerID)
+}
+
+// customerFlag returns the flag that identifies the guests by the column at index.
+func (l *layout) customerFlag(index int) *Flag {
+	if l.hasCustomers(index) {
+		return l.suggest(index, colCustomer)
+	}
+	return &Flag{Name: FlagColumn, Value: l.key(index) + "=" + meaningNumber, Why: "identifies the guests of each event by this column"}
 }
 
 // findPlainID returns a column with a heading such as ID that can tell guests apart, or -1. Forms number their responses
@@ -73,7 +104,6 @@ func (l *layout) askForPeople() {
 	}
 
 	for _, i := range people {
-		// The text has no flag, because an earlier import may have used other columns; see People.
 		l.refuse(l.personFlag(i), "the column customerID is missing, and these guests have no IDs; DEMS can "+
 			"generate IDs from a column such as %s", Excerpt(l.heading(i)))
 	}
@@ -100,7 +130,7 @@ func (l *layout) adviseAgainstNames() {
 	switch at := l.index[colCustomer]; {
 	case at < 0 || l.profiles[at].filled == 0 || l.profiles[at].mostly(isID):
 	case l.meanings[at].standing != mapped && l.findGuestID() >= 0 && l.findGuestID() != at:
-		l.insteadOfNames = l.suggest(l.findGuestID(), colCustomer)
+		l.insteadOfNames = l.customerFlag(l.findGuestID())
 	default:
 		l.insteadOfNames = l.personFlag(at)
 	}

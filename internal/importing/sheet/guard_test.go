@@ -51,7 +51,7 @@ func readGuests(t rapid.TB, data []byte, flags ...string) (rows []Row) {
 	if err != nil || len(reading.Problems) > 0 {
 		t.Fatal(err, reading)
 	}
-	for row, err := range reading.Rows() {
+	for row, err := range reading.RowsWithContacts() {
 		if err != nil || len(row.Problems) > 0 {
 			t.Fatalf("%v, %v in\n%s", err, row, data)
 		}

@@ -62,7 +62,7 @@ func TestAddressColumnCanBeMappedToTheName(t *testing.T) {
 	}
 
 	var names []string
-	for row := range reading.Rows() {
+	for row := range reading.RowsWithContacts() {
 		names = append(names, row.Contact.Name)
 	}
 	if len(names) != 1 || names[0] != "Ann Lee" {

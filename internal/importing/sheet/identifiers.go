@@ -136,22 +136,20 @@ func (p *rowParser) withType(event dems.EventKey) dems.EventKey {
 	return event
 }
 
-// customer reads the column customerID. A bare value such as 243 is a custom ID in the user's city.
+// customer reads the column customerID, or else generates an ID. A bare value such as 243 is a custom ID in the user's city.
 func (p *rowParser) customer() dems.UserID {
-	text := strings.TrimPrefix(p.text(colCustomer), "#")
-	if number, isOfMeetup := strings.CutPrefix(text, "user "); isOfMeetup && isNumber(number) {
-		text = number
-	}
-	if text == "" && p.has(colPerson) {
-		text = p.person()
-	}
-	customer, valid := dems.ParseUserID(text)
-
-	if !valid && !likeUserID.MatchString(text) {
-		customer, valid = dems.ParseUserID(p.options.User.City.String() + "C:" + bareName(text))
-	}
-
+	text := customerText(p.text(colCustomer))
+	customer, isComplete := dems.ParseUserID(text)
 	switch {
+	case text == "" && p.has(colPerson):
+		customer, p.row.Source = p.person(p.isPerson), PersonHash
+	case !isComplete && p.hasNumbers:
+		customer, p.row.Source = p.bareCustomer(text), OthersNumber
+	case !isComplete:
+		customer = p.bareCustomer(text)
+	}
+
+	switch valid := customer.Valid(); {
 	case !valid && (p.insteadOfNames != nil || likeAddress.MatchString(text)):
 		problem := p.fail(colCustomer, "enter a customer ID, not a name or an email address")
 		problem.Value = "" // errors end up in logs
@@ -166,5 +164,23 @@ func (p *rowParser) customer() dems.UserID {
 	if p.failed[colCustomer] {
 		return dems.UserID{}
 	}
-	return cmp.Or(p.options.SameGuests[customer], customer)
+	return customer
+}
+
+// customerText returns a cell of customers without the prefixes that other applications write.
+func customerText(text string) string {
+	text = strings.TrimPrefix(text, "#")
+	if number, isOfMeetup := strings.CutPrefix(text, "user "); isOfMeetup && isNumber(number) {
+		return number
+	}
+	return text
+}
+
+// bareCustomer returns the custom ID with the name text in the user's city. It is not valid if text is a mistyped ID.
+func (p *rowParser) bareCustomer(text string) dems.UserID {
+	customer, valid := dems.ParseUserID(p.options.User.City.String() + "C:" + bareName(text))
+	if !valid || likeUserID.MatchString(text) {
+		return dems.UserID{}
+	}
+	return customer
 }

@@ -37,11 +37,12 @@ type layout struct {
 
 	people      []personHeading // of the header's cells
 	contacts    contactColumns  // empty without Options.Contacts
-	personal    []int           // the columns with names or addresses, even if they are not read
+	guests      contactColumns  // like contacts, but also without Options.Contacts
+	personal    []int           // all columns in guests
 	identifying []int           // the address and the whole name, from which a new list generates its IDs
 	questions   []*Problem      // about the columns of contacts; empty without Options.Contacts
 	mapsEmails  bool            // a flag selects the columns of addresses
-	plainID     int             // the column, headed ID or the like, that findCustomers has settled for, or -1
+	hasNumbers  bool            // the column of customers has the numbers of another system; see OthersNumber
 	// exportedNames is the column of names if DEMS has exported this guest list, and otherwise -1.
 	exportedNames int
 	// eventsHavePeople says that the table is read as events, although it has names or addresses.
@@ -62,7 +63,6 @@ func newLayout(t *table, options *Options) *layout {
 		l.folded = append(l.folded, foldName(c.text))
 		l.people = append(l.people, readPersonHeading(c.text))
 	}
-	l.plainID = -1
 	l.opIndex = l.headed("op")
 	l.exportedNames = l.findExportedNames()
 	l.mapContactColumns(options)
@@ -98,6 +98,7 @@ func newLayout(t *table, options *Options) *layout {
 	}
 
 	l.weekdayIndex = l.findWeekdays()
+	l.hasNumbers = l.findNumbers(options)
 	l.adviseAgainstNames()
 
 	// A column of order IDs that is read as the customer also remains the order ID.
@@ -122,6 +123,7 @@ func newLayout(t *table, options *Options) *layout {
 		l.askWhetherGuests()
 	}
 
+	l.guests = l.contacts
 	l.personal = l.contacts.all()
 	l.identifying = l.findIdentifying()
 	if lacksIDs {

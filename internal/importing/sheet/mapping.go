@@ -12,11 +12,15 @@ import (
 
 // Mapping gives a column of a file a meaning, whatever its heading says.
 type Mapping struct {
-	heading  string // or the letters of the column
-	folded   string // see foldName
-	column   column
-	saysName bool // the meaning was written as "name", which is an event's title, or a guest's name
+	heading    string // or the letters of the column
+	folded     string // see foldName
+	column     column
+	saysName   bool // the meaning was written as "name", which is an event's title, or a guest's name
+	saysNumber bool // the meaning was written as meaningNumber
 }
+
+// meaningNumber is like the meaning customerID, for the numbers of another system; see OthersNumber.
+const meaningNumber = "guestNumber"
 
 func newMapping(heading string, c column) Mapping {
 	return Mapping{heading: heading, folded: foldName(heading), column: c}
@@ -36,6 +40,9 @@ func ParseMapping(text string) (Mapping, error) {
 		m.column = colIgnored
 	case meaning == "id":
 		m.column = colEventID
+	case meaning == foldName(meaningNumber):
+		m.column = colCustomer
+		m.saysNumber = true
 	case known:
 		m.column = found.column
 		m.saysName = meaning == "name"

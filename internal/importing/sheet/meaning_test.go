@@ -237,14 +237,14 @@ func TestGuestListsOfOtherPrograms(t *testing.T) {
 		"1/14/2031 10:00:00,a@example.org,\"Yes,  I'll be there\",3\n1/14/2031 11:00:00,b@example.org,\"Sorry, can't make it\","
 
 	expectMeanings(t, []example{
-		{eventbrite, "", "header?--column 'Attendee #=customerID'; header?--set 'event=TYPE/ID'"},
+		{eventbrite, "", "header?--column 'Attendee #=guestNumber'; header?--set 'event=TYPE/ID'"},
 		{eventbrite, event, "TORC:501 1 70; skipped"},
 		{eventbrite, event + "|column=Order #=customerID|column=Ticket Type=category", "TORC:70 1 70 early-bird; skipped"},
 		{pretix, event, "TORC:QX7 1 QX7; TORC:QX7 1 QX7; skipped"},
 		{meetup, event, "TORC:17 3; skipped"},
 		{forms, event, "header?--column 'Email Address=person'"},
 		{forms, event + "|column=Email Address=person", "TORC:guest-e16bfe08be114c7b 3; skipped"},
-		{"Customer,Member ID\nAnn Lee,17", event, "?--column 'Member ID=customerID'"},
+		{"Customer,Member ID\nAnn Lee,17", event, "?--column 'Member ID=guestNumber'"},
 		{"Data zgłoszenia,Name,Email\n2031-01-14 10:00,Ann Lee,a@example.org", "",
 			"header?--column 'Email=person'; header?--column 'Name=person'; header?--set 'event=TYPE/ID'"},
 		{"Name,Diet\nAnn Lee,vegan", "", "header?--column 'Name=person'; header?--set 'event=TYPE/ID'"},

@@ -5,20 +5,30 @@ import (
 	"strings"
 )
 
-// Distinction is a column that may tell apart the rows that get the same generated ID.
-type Distinction struct {
-	Heading string
-	Flag    Flag // makes the column a part of the IDs
+// PeopleThatDiffer returns the flag that would give a and b different generated IDs, or nil. It adds a column of addresses
+// if those differ, and otherwise one of names.
+func (r *Reading) PeopleThatDiffer(a, b Contact) *Flag {
+	for _, l := range r.layouts {
+		columns := slices.Concat(l.guests.names...)
+		if a.Address.Canonical != "" && b.Address.Canonical != "" && a.Address.Canonical != b.Address.Canonical {
+			columns = l.guests.emails
+		}
+		if at := slices.IndexFunc(columns, func(i int) bool { return !l.isPerson(i) }); at >= 0 && !l.has(colCustomer) {
+			return l.personFlag(columns[at])
+		}
+	}
+	return nil
 }
 
-// Distinction returns nil unless r generates IDs that two people may share, and has a column with no repeated values.
-func (r *Reading) Distinction() *Distinction {
+// Distinction returns the flag that adds a column without repeated values to the generated IDs, if two people may share
+// one. Otherwise it returns nil.
+func (r *Reading) Distinction() *Flag {
 	for _, l := range r.layouts {
 		if l.index[colPerson] < 0 || l.has(colCustomer) {
 			continue
 		}
 		if at := l.findDistinction(); at >= 0 {
-			return &Distinction{Heading: l.heading(at), Flag: *l.personFlag(at)}
+			return l.flag(at, colPerson, "they are different people, whom this column tells apart")
 		}
 	}
 	return nil

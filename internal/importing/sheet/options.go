@@ -25,11 +25,6 @@ type Options struct {
 	CityNamed func(name string) (dems.City, error)
 	// Today is the present moment.
 	Today time.Time
-	// SameGuests replaces the IDs of guests who were booked before their names or addresses were corrected.
-	SameGuests map[dems.UserID]dems.UserID
-	// AccountOf replaces the IDs of guests by those of their accounts. Such rows get no Contact, so that the account's
-	// contact stays as it is.
-	AccountOf map[dems.UserID]dems.UserID
 	// HidesNames keeps guests' names out of the notes, because these may end up in a log.
 	HidesNames bool
 
@@ -166,7 +161,7 @@ func (o *Options) addMapping(text string) error {
 
 	mapping, err := ParseMapping(text)
 	if err != nil {
-		return fmt.Errorf("%w; a guest list can also have %s and %s", err, meaningName, meaningEmail)
+		return fmt.Errorf("%w; a guest list can also have %s, %s and %s", err, meaningNumber, meaningName, meaningEmail)
 	}
 	o.Columns = append(slices.Clip(o.Columns), mapping)
 	return nil

@@ -2,22 +2,57 @@ package sheet
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"dems"
 )
 
-// person returns the name for a generated customer ID: a hash of the columns that describe the guest. It returns "" if
-// they are all empty.
-func (p *rowParser) person() string {
-	return p.personFrom(func(index int) bool { return p.meanings[index].column == colPerson })
+// IDSource says what the customer ID of a row stands for.
+type IDSource uint8
+
+// The sources.
+const (
+	WrittenID    IDSource = iota // the row specifies a customer of DEMS
+	PersonHash                   // the ID is a hash of the columns that describe the guest
+	OthersNumber                 // the ID is a number of another system, which has a meaning only at the row's event
+)
+
+const generatedPrefix = "guest-"
+
+var generatedName = regexp.MustCompile(`^` + generatedPrefix + `[0-9a-f]{16}$`)
+
+// IsGenerated reports whether an import has generated the ID of customer.
+func IsGenerated(customer dems.UserID) bool { return generatedName.MatchString(customer.Name) }
+
+// GeneratedID returns the customer ID in city for hash.
+func GeneratedID(city dems.City, hash uint64) dems.UserID {
+	return dems.UserID{City: city, Role: dems.Customer, Name: fmt.Sprintf(generatedPrefix+"%016x", hash)}
 }
 
-// personFrom is like person, for the columns for which isUsed is true.
-func (p *rowParser) personFrom(isUsed func(index int) bool) string {
+// GuestHash returns the hash from which the ID of a guest at event is generated. customer and source are those of a row.
+func GuestHash(customer dems.UserID, source IDSource, event dems.EventKey) uint64 {
+	switch source {
+	case PersonHash:
+		hash, _ := strconv.ParseUint(strings.TrimPrefix(customer.Name, generatedPrefix), 16, 64) // GeneratedID wrote it
+		return hash
+	case OthersNumber:
+		return hashText(event.String() + "\n" + customer.Name)
+	}
+	return customer.Fingerprint()
+}
+
+func hashText(text string) uint64 {
+	digest := sha256.Sum256([]byte(text))
+	return binary.BigEndian.Uint64(digest[:])
+}
+
+// person returns the ID that the columns for which isUsed is true yield. It is not valid if they are all empty.
+func (p *rowParser) person(isUsed func(index int) bool) dems.UserID {
 	var parts []string
 	for i := range p.meanings {
 		if isUsed(i) {
@@ -27,220 +62,114 @@ func (p *rowParser) personFrom(isUsed func(index int) bool) string {
 
 	described := oneLine(strings.Join(append(parts, plainValue(p.given[colPerson])), " "))
 	if described == "" {
-		return ""
+		return dems.UserID{}
 	}
-	digest := sha256.Sum256([]byte(described))
-	return fmt.Sprintf("guest-%x", digest[:8])
+	return GeneratedID(p.options.User.City, hashText(described))
 }
 
-// generatedName matches what person returns.
-var generatedName = regexp.MustCompile(`^guest-[0-9a-f]{16}$`)
-
-// IsGenerated reports whether an import has generated the ID of customer from the columns that describe a guest.
-func IsGenerated(customer dems.UserID) bool { return generatedName.MatchString(customer.Name) }
-
-const (
-	// maxPeopleColumns is the number of columns whose combinations People tries.
-	maxPeopleColumns = 8
-	// Only the first thoroughRows rows are tried with all combinations, and the others with those of likelyColumns.
-	thoroughRows  = 500
-	likelyColumns = 4
-)
-
-// People compares the combinations of columns from which a guest list's IDs could be generated.
-type People struct {
-	// Current are the flags for the columns that the reading uses.
-	Current []Flag
-
-	reading *Reading
-	columns []Flag                  // the likeliest first, beginning with Current
-	sets    map[*layout][]columnSet // for each cell of a header, the set with only that column, or 0
+// Alias is the ID that a row would have if other columns identified its guest, as they may have in an earlier import.
+type Alias struct {
+	Row      int // its Index
+	Way      int // the same for all aliases from the same columns
+	Customer dems.UserID
+	Source   IDSource
 }
 
-// columnSet has one bit for each of People.columns.
-type columnSet int
+// identification is one way to identify the guests of a table.
+type identification struct {
+	columns []int
+	source  IDSource
+}
 
-// People returns nil unless r generates IDs from columns.
-func (r *Reading) People() *People {
-	p := &People{reading: r, sets: make(map[*layout][]columnSet)}
-	for _, l := range r.layouts {
-		if l.index[colPerson] >= 0 && !l.has(colCustomer) {
-			p.sets[l] = make([]columnSet, len(l.meanings))
+// identifications returns the ways in which flags are likely to have identified the guests: any combination of the
+// first columns about people, any other column alone, or a column of numbers.
+func (l *layout) identifications() (ways []identification) {
+	const combined, most = 5, 16
+
+	var likely, others []int
+	for i, meaning := range l.meanings {
+		switch {
+		case l.profiles[i].filled == 0:
+		case len(likely) < combined && (l.isPerson(i) || slices.Contains(l.identifying, i) || l.people[i].part != noPart):
+			likely = append(likely, i)
+		case len(others) < most && (meaning.column == colIgnored || meaning.column == colOrder || meaning.column == colCustomer):
+			others = append(others, i)
 		}
 	}
-	if len(p.sets) == 0 {
-		return nil
+
+	for set := 1; set < 1<<len(likely); set++ {
+		columns := filter(likely, func(i int) bool { return set>>slices.Index(likely, i)&1 != 0 })
+		ways = append(ways, identification{columns, PersonHash})
 	}
-
-	p.addColumns(func(l *layout, i int) bool { return l.meanings[i].column == colPerson })
-	p.Current = slices.Clone(p.columns)
-
-	// Earlier versions have advised any column with such a heading, even a companion's name, or Nombre with numbers.
-	p.addColumns(func(l *layout, i int) bool { return slices.Contains(l.identifying, i) })
-	p.addColumns(func(l *layout, i int) bool { return l.people[i].part != noPart && l.profiles[i].filled > 0 })
-	p.addColumns(func(l *layout, i int) bool { return l.meanings[i].column == colIgnored && l.profiles[i].filled > 0 })
-	return p
+	for _, i := range others {
+		ways = append(ways, identification{[]int{i}, PersonHash}, identification{[]int{i}, OthersNumber})
+	}
+	return ways
 }
 
-func (p *People) addColumns(isWanted func(l *layout, index int) bool) {
-	for _, l := range p.reading.layouts {
-		for i := range p.sets[l] {
-			if !isWanted(l, i) || len(p.columns) == maxPeopleColumns {
+// Aliases returns the aliases of the rows whose indexes are in rows, which must be sorted. ways limits them to those values
+// of Alias.Way, unless it is nil.
+func (r *Reading) Aliases(rows []int, ways map[int]bool) (aliases []Alias, _ error) {
+	var all [][]identification
+	for _, l := range r.layouts {
+		all = append(all, l.identifications())
+	}
+
+	row, index := new(Row), -1
+	for record, err := range r.file.all() {
+		index++
+		if err != nil || len(rows) == 0 {
+			return aliases, err
+		}
+		if index != rows[0] {
+			continue
+		}
+		rows = rows[1:]
+
+		p := r.newParser(record, row)
+		for way, by := range all[record.Table] {
+			if ways != nil && !ways[way] {
 				continue
 			}
-
-			flag := *l.personFlag(i)
-			if !slices.Contains(p.columns, flag) {
-				p.columns = append(p.columns, flag)
-			}
-			p.sets[l][i] = 1 << slices.Index(p.columns, flag)
-		}
-	}
-}
-
-func (p *People) flagsOf(set columnSet) (flags []Flag) {
-	for bit, flag := range p.columns {
-		if set&(1<<bit) != 0 {
-			flags = append(flags, flag)
-		}
-	}
-	return flags
-}
-
-func (p *People) nameOf(row *rowParser, set columnSet) string {
-	sets := p.sets[row.layout]
-	return row.personFrom(func(index int) bool { return sets[index]&set != 0 })
-}
-
-// eachGuest calls visit with the rows that get a generated ID, until it returns false.
-func (p *People) eachGuest(visit func(*rowParser) bool) error {
-	row := new(Row)
-	for record, err := range p.reading.file.all() {
-		if err != nil {
-			return err
-		}
-
-		parser := p.reading.newParser(record, row)
-		if p.sets[parser.layout] != nil && record.Problem == nil && parser.person() != "" && !visit(parser) {
-			break
-		}
-	}
-	return nil
-}
-
-// LikelyNames returns the names of the IDs that the first guests would get from the likely combinations of columns.
-func (p *People) LikelyNames(guests int) (names []string, err error) {
-	err = p.eachGuest(func(row *rowParser) bool {
-		for set := range columnSet(1 << min(len(p.columns), likelyColumns)) {
-			if name := p.nameOf(row, set); name != "" {
-				names = append(names, name)
+			if customer := p.alias(by); customer.Valid() {
+				aliases = append(aliases, Alias{Row: index, Way: way, Customer: customer, Source: by.source})
 			}
 		}
-		guests--
-		return guests > 0
-	})
-	return names, err
-}
-
-// Matching returns the flags under which isKnown is true of the most guests, or nil if it never is. Current wins a tie.
-// isKnown gets the name of an ID, and the row's contact, which is empty without Options.Contacts.
-func (p *People) Matching(isKnown func(name string, guest Contact) bool) ([]Flag, error) {
-	matches := make([]int, 1<<len(p.columns)) // by columnSet
-	rows, tried := 0, len(matches)
-	err := p.eachGuest(func(row *rowParser) bool {
-		rows++
-		if rows > thoroughRows {
-			tried = min(tried, 1<<max(likelyColumns, len(p.Current)))
-		}
-		row.readContact()
-		for set := range columnSet(tried) {
-			if isKnown(p.nameOf(row, set), row.row.Contact) {
-				matches[set]++
-			}
-		}
-		return true
-	})
-
-	switch most := slices.Max(matches); most {
-	case 0:
-		return nil, err
-	case matches[1<<len(p.Current)-1]:
-		return p.Current, err
-	default:
-		return p.flagsOf(columnSet(slices.Index(matches, most))), err
 	}
+	return aliases, nil
 }
 
-// Preferred returns the flags for a new list: those of the address and the whole name. Anything less would give two
-// relatives or two namesakes one ID, and with it each other's tickets.
-func (p *People) Preferred() (flags []Flag) {
-	for _, l := range p.reading.layouts {
-		if p.sets[l] != nil {
-			flags = append(flags, l.identifyingFlags()...)
-		}
+func (p *rowParser) alias(by identification) dems.UserID {
+	if by.source == PersonHash {
+		return p.person(func(index int) bool { return slices.Contains(by.columns, index) })
 	}
-	return flags
+	return p.bareCustomer(customerText(valueOf(p.cellAt(by.columns[0]))))
 }
 
-func (l *layout) identifyingFlags() (flags []Flag) {
-	for _, i := range l.identifying {
-		flags = append(flags, *l.personFlag(i))
-	}
-	return flags
+// IdentifiesPeople reports whether the customers of some rows are not simply the IDs that the file has: it has names or
+// addresses, even if Options.Contacts is not set, or its IDs are generated.
+func (r *Reading) IdentifiesPeople() bool {
+	generates := func(l *layout) bool { return l.hasBookings() && l.has(colPerson) || l.hasNumbers }
+	return r.HasContacts() || slices.ContainsFunc(r.layouts, generates)
 }
 
-// IDColumn describes a guest list that has both names or addresses, and a column with a heading such as ID. That column
-// identifies the guests only if --set specifies the event, and no flag generates IDs.
-type IDColumn struct {
-	IsUsed bool
-	// Using reads the column as the customer IDs, and Ignoring leaves it out.
-	Using, Ignoring Flag
-	// Generating generates the IDs instead.
-	Generating []Flag
-}
-
-// IDColumn returns nil unless r has such a guest list.
-func (r *Reading) IDColumn() *IDColumn {
+// ByPeople returns the flag that identifies the guests by their names and addresses instead of their numbers, or nil.
+func (r *Reading) ByPeople() *Flag {
 	for _, l := range r.layouts {
-		at := l.plainID
-		if at < 0 && l.has(colPerson) && !l.has(colCustomer) {
-			at = l.findPlainID()
+		if !l.hasNumbers || len(l.identifying) == 0 {
+			continue
 		}
-		if at >= 0 && len(l.identifying) > 0 {
-			return &IDColumn{
-				IsUsed:     at == l.plainID,
-				Using:      *l.flag(at, colCustomer, "keeps the IDs that an earlier import has given these guests"),
-				Ignoring:   *l.flag(at, colIgnored, ""),
-				Generating: l.identifyingFlags(),
-			}
+
+		first := l.flag(l.index[colCustomer], colIgnored, "these are other people: identifies the guests by their names and addresses")
+		if l.index[colOrder] == l.index[colCustomer] {
+			first = l.flag(l.index[colOrder], colOrder, first.Why)
 		}
+		last := first
+		for _, i := range l.identifying {
+			last.With = l.personFlag(i)
+			last = last.With
+		}
+		return first
 	}
 	return nil
-}
-
-// IgnoringCurrent returns the flags that keep the columns of Current out of the IDs.
-func (p *People) IgnoringCurrent() (flags []Flag) {
-	for _, flag := range p.Current {
-		meaning := p.contactMeaning(flag)
-		flag.Why = "stores a column that is not needed to identify the guests"
-		if meaning == "" {
-			meaning = colIgnored.String()
-			flag.Why = "leaves out a column that is not needed to identify the guests"
-		}
-		flag.Value = strings.TrimSuffix(flag.Value, colPerson.String()) + meaning
-		flags = append(flags, flag)
-	}
-	return flags
-}
-
-// contactMeaning returns what the column of flag, one of Current, is stored as, or "".
-func (p *People) contactMeaning(flag Flag) string {
-	for _, l := range p.reading.layouts {
-		for _, i := range l.contacts.all() {
-			if *l.personFlag(i) == flag {
-				return l.contacts.meaningOf(i)
-			}
-		}
-	}
-	return ""
 }

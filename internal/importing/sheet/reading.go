@@ -119,7 +119,12 @@ func (r *Reading) HasBookings() bool { return slices.ContainsFunc(r.layouts, (*l
 
 // Rows returns the rows in their order. Each pass gives the same. The next row overwrites a Row, but not
 // what its fields refer to.
-func (r *Reading) Rows() iter.Seq2[*Row, error] {
+func (r *Reading) Rows() iter.Seq2[*Row, error] { return r.rows(false) }
+
+// RowsWithContacts is like Rows, but also reads names and addresses. Those have problems only with Options.Contacts.
+func (r *Reading) RowsWithContacts() iter.Seq2[*Row, error] { return r.rows(r.HasContacts()) }
+
+func (r *Reading) rows(withContacts bool) iter.Seq2[*Row, error] {
 	return func(yield func(*Row, error) bool) {
 		row, index := new(Row), 0
 		for record, err := range r.file.all() {
@@ -128,7 +133,7 @@ func (r *Reading) Rows() iter.Seq2[*Row, error] {
 				return
 			}
 
-			r.parse(record, row)
+			r.parse(record, row, withContacts)
 			row.Index = index
 			index++
 			if !yield(row, nil) {

@@ -36,7 +36,8 @@ type Row struct {
 	Details dems.Details
 	LastDay dems.Date
 	Zeros   []dems.Parameter // the details whose cells have the number 0, or say no
-	Contact Contact          // only with Options.Contacts
+	Source  IDSource         // of Command.Customer
+	Contact Contact          // only from Reading.RowsWithContacts
 	// LacksOrder means that the row specifies no order, and Command.OrderID was generated. That happens if the row, or
 	// another row of the same guest, has ticket types, which need an order.
 	LacksOrder bool
@@ -70,7 +71,7 @@ func (r *Reading) newParser(record *record, row *Row) *rowParser {
 }
 
 // parse overwrites a row with what a record asks for.
-func (r *Reading) parse(record *record, row *Row) {
+func (r *Reading) parse(record *record, row *Row, withContact bool) {
 	if r.file.Format == NDJSON {
 		*row = Row{Location: r.file.location(record)}
 		if problem := r.parseLine(record.JSON, row); problem != nil {
@@ -103,6 +104,9 @@ func (r *Reading) parse(record *record, row *Row) {
 		p.readBooking()
 	} else {
 		p.readEvent()
+	}
+	if withContact && p.hasBookings() {
+		p.readContact()
 	}
 	if row.Cancelled {
 		row.Problems = nil
@@ -288,14 +292,7 @@ func (p *rowParser) readBooking() {
 		p.readSchedule(event.ID)
 	}
 	p.row.Command.Event, p.row.Command.Customer = p.withType(event), p.customer()
-	account, usesAccount := p.options.AccountOf[p.row.Command.Customer]
-	if usesAccount {
-		p.row.Command.Customer = account
-	}
 	p.readParty()
-	if p.options.Contacts && !usesAccount {
-		p.readContact()
-	}
 }
 
 func (p *rowParser) readEvent() {

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"dems"
 	"dems/internal/program/input"
@@ -165,6 +166,13 @@ func (r *Row) implyOrder() {
 		name = r.Command.Event.ID.String()
 	}
 	r.Command.OrderID, r.LacksOrder = name[:min(len(name), dems.MaxOwnNameBytes)], true
+}
+
+// IsImpliedOrder reports whether implyOrder may have generated orderID for a row of event.
+func IsImpliedOrder(orderID string, event dems.EventKey) bool {
+	name := event.ID.String()
+	_, err := time.Parse(time.DateOnly, orderID)
+	return err == nil || orderID == name[:min(len(name), dems.MaxOwnNameBytes)]
 }
 
 // guestKey is a customer, and what a row says about which event it books.

@@ -73,7 +73,7 @@ func (s *session) Accounts(ctx context.Context, addresses []string) (accounts []
 
 // addAccounts adds the accounts that plan uses to the digest, so that a confirmation books only for those of the preview.
 func (r *recorder) addAccounts(plan *importer.Plan) {
-	for customer, account := range plan.UsedAccounts() {
-		fmt.Fprintf(r.digest, "account %s %s\n", customer, account)
+	for row, account := range plan.BorrowedIDs() {
+		fmt.Fprintf(r.digest, "account %d %s\n", row, account)
 	}
 }
