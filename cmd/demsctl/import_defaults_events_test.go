@@ -125,3 +125,13 @@ func TestMovingAShowIntoThePastAsksOutsideATerminal(t *testing.T) {
 		b.says(cli.ExitDone, importShows+answer, lastSeason, "1 updated")
 	}
 }
+
+func TestImportedPlanKeepsASmallerCapacityAtTheFloor(t *testing.T) {
+	t.Parallel()
+	b := newBoxOfficeAtTheFloor(t)
+	b.run(cli.ExitDone, "plan put TOR:main -", "row,places,category\nA,1-30,stalls")
+	b.run(cli.ExitDone, "event add seminar/TOR:gala --capacity 10 --date 2098-03-04", "")
+
+	b.says(cli.ExitDone, "import -", "event,plan\nseminar/TOR:gala,TOR:main\n", "1 updated")
+	b.says(cli.ExitDone, "export events", "", "TOR:gala,seminar,10,")
+}

@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/internal/feature"
+	"dems/internal/importing/sheet"
 	"dems/internal/seating"
 )
 
@@ -94,7 +95,7 @@ func (p *Plan) noteHall(t *target, before *dems.EventView, id dems.PlanID, given
 }
 
 // capacityNote returns the warning about the event's capacity after the row t, or "". former is the event's layout
-// before the row; l and categories are what it has afterwards.
+// before the row; l and categories are what it has afterwards. It sets t.capacity if more seats would go on sale without it.
 func (p *Plan) capacityNote(t *target, before *dems.EventView, former, l *layout, categories dems.Categories) string {
 	switch {
 	case t.capacity != 0 && l == nil: // categories may well share a capacity
@@ -104,7 +105,11 @@ func (p *Plan) capacityNote(t *target, before *dems.EventView, former, l *layout
 	case t.hasCapacity || before.Capacity == 0 || before.CapacityFollows:
 		return ""
 	case p.liftsCapacity(before, former, l, categories):
-		return LiftedNote(before.Capacity, l.plan().SeatsWithin(categories.All()))
+		seats := l.plan().SeatsWithin(categories.All())
+		if p.file.Format == sheet.NDJSON || seats <= before.Capacity { // a line is sent as it is
+			return LiftedNote(before.Capacity, seats)
+		}
+		t.capacity = before.Capacity // below feature level 11, the cluster keeps it only if the command repeats it
 	}
 	return UnsoldNote(before.Capacity, l.plan(), categories)
 }

@@ -92,6 +92,7 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 		return
 	}
 
+	command.Capacity = cmp.Or(command.Capacity, p.claims.get(command.Event).capacity) // see capacityNote
 	after := command.Patch.Apply(*present.Details)
 	step.Expected, step.Unchanged = dems.Updated, !step.changesCapacity()
 	for parameter := range dems.ParameterSet(field.Parameters).All() {
