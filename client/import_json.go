@@ -112,6 +112,9 @@ type ImportTable struct {
 	Rows     int            `json:"rows"`
 	Bookings bool           `json:"bookings"` // true if the table contains bookings, false if it contains events
 	Columns  []ImportColumn `json:"columns"`
+
+	// Questions is set only by front ends up to version 0.12.0. Use ImportPreview.Questions instead.
+	Questions []ImportQuestion `json:"questions,omitzero"`
 }
 
 // ImportQuestion is a decision that is needed before a file can be imported. To answer it, request another preview with the
@@ -123,6 +126,8 @@ type ImportQuestion struct {
 	Examples []ImportProblem `json:"examples"` // the first 10 rows, or the header
 	Answers  []ImportAnswer  `json:"answers"`
 	After    []ImportOption  `json:"after,omitzero"` // the answers to earlier questions that were assumed to find this one
+
+	Meaning string `json:"meaning,omitzero"` // only in ImportTable.Questions: "guestName" or "email"
 }
 
 // ImportAnswer is one of the choices in an ImportQuestion.
@@ -131,6 +136,10 @@ type ImportAnswer struct {
 	Why     string         `json:"why"`              // what they do
 	Advised bool           `json:"advised,omitzero"` // false for all answers if a wrong guess would harm somebody
 	Free    bool           `json:"free,omitzero"`    // the first option's value is an example or a blank, which you can replace
+
+	// Only ImportTable.Questions has these: the columns with the Meaning, and whether they are read by default.
+	Keys []string `json:"keys,omitzero"`
+	Used bool     `json:"used,omitzero"`
 }
 
 // ImportOption is an option of a Spreadsheet, named after its demsctl import flag.
