@@ -405,6 +405,9 @@ func (c *Change) parameters() ParameterSet {
 	if !c.OverLimit {
 		set &^= 1 << ParamOverLimit
 	}
+	if !c.UnlistedTypes {
+		set &^= 1 << ParamUnlistedTypes
+	}
 	if c.Op == CancelEvent { // consumers know the types of the cancelled tickets, so the feed doesn't repeat them
 		set &^= 1 << ParamSeatTypes
 	}

@@ -263,9 +263,9 @@ var descriptions = [opCount]Description{
 		Effect:     AddsOrChanges,
 		Level:      3,
 		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamItems, ParamHoldSeconds, ParamFromOrder, ParamOverLimit) |
-			PreconditionParameters,
-		Optional:   setOf(ParamHoldSeconds, ParamFromOrder, ParamOverLimit) | PreconditionParameters,
-		ofManagers: setOf(ParamOverLimit),
+			setOf(ParamUnlistedTypes) | PreconditionParameters,
+		Optional:   setOf(ParamHoldSeconds, ParamFromOrder, ParamOverLimit, ParamUnlistedTypes) | PreconditionParameters,
+		ofManagers: setOf(ParamOverLimit, ParamUnlistedTypes),
 		Method:     "PUT",
 		Path:       "/v1/customers/{customerID}/orders/{orderID}",
 		Lookup:     GetOrder,

@@ -155,6 +155,10 @@ type Command struct {
 	// it. The order does not store it.
 	OverLimit bool `json:"overLimit,omitzero"`
 
+	// UnlistedTypes lets the items of a putOrder have ticket types that their events do not list, if they are in the city
+	// of the manager who sends it. The order does not store it.
+	UnlistedTypes bool `json:"unlistedTypes,omitzero"`
+
 	// Version makes removeEvent fail unless the event's guest list still has this Result.Version.
 	Version uint64 `json:"version,omitzero"`
 
@@ -224,6 +228,9 @@ func (c *Command) Extensions() ParameterSet {
 	}
 	if c.OverLimit {
 		set = set.With(ParamOverLimit)
+	}
+	if c.UnlistedTypes {
+		set = set.With(ParamUnlistedTypes)
 	}
 	if !c.ScannedAt.IsZero() {
 		set = set.With(c.scanParameter())
@@ -351,6 +358,8 @@ func (c *Command) Advice(code Code) string {
 		return "Only a manager can check guests in or out without their ticket codes."
 	case code == ForbiddenRole && c.OverLimit:
 		return "Only managers can exceed seatsPerCustomer with overLimit."
+	case code == ForbiddenRole && c.UnlistedTypes:
+		return "Only managers can use unlistedTypes to sell ticket types that an event does not list."
 	case code == ForbiddenRole && c.FromOrder != nil:
 		return "Only shops and managers can take over an order with fromOrder."
 	case c.Op.description().advice[code] != "":
@@ -432,7 +441,7 @@ type Request struct {
 	Version string // as a JSON number
 	OnSale  string // for browseEvents: true or false
 
-	OverLimit string // true or false
+	OverLimit, UnlistedTypes string // true or false
 
 	ScannedAt, CheckedIn, PassedAt string // in RFC 3339 format
 

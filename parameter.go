@@ -66,6 +66,7 @@ const (
 	ParamSeatTypes // ticketTypes, with one type for each seat; ParamTicketTypes is the event's list of the same name
 	ParamTicketType
 	ParamPassedAt
+	ParamUnlistedTypes
 )
 
 // The details after the first eight.
@@ -182,6 +183,8 @@ var parameters = withDetails(parameterTable{
 	ParamSeatTypes:    {name: "ticketTypes", json: asValue, extends: feature.WaitingTypes, advice: wrongTicketTypes},
 	ParamTicketType:   {name: "ticketType", json: asText, max: MaxTicketTypeCharacters, advice: wrongTicketType},
 	ParamPassedAt:     {name: "passedAt", extends: feature.OrderedScans, advice: wrongPassedAt},
+
+	ParamUnlistedTypes: {name: "unlistedTypes", json: asValue, extends: feature.UnlistedTypes, advice: "unlistedTypes must be true or false."},
 })
 
 // withDetails returns table with a row added for each event detail in field.Table.
@@ -387,6 +390,8 @@ func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 		return &r.Version, &c.Version
 	case ParamOverLimit:
 		return &r.OverLimit, &c.OverLimit
+	case ParamUnlistedTypes:
+		return &r.UnlistedTypes, &c.UnlistedTypes
 	case ParamScannedAt:
 		return &r.ScannedAt, &c.ScannedAt
 	case ParamCheckedIn:

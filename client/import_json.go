@@ -74,7 +74,7 @@ type ImportPreview struct {
 	// Over is the number of events with custom IDs that the import would put in the past. It counts new events that are
 	// already over, and existing events that would be over after the update.
 	Over int `json:"over"`
-	// Unfinished says that an interrupted import has left temporary ticket types. Import removes them, even if no row changes.
+	// Unfinished is always false since DEMS 0.13.0, because imports no longer leave temporary ticket types.
 	Unfinished bool `json:"unfinished"`
 	// Mail is nil if the cluster sends no email, or the import affects nobody.
 	Mail *ImportMail `json:"mail,omitzero"`

@@ -51,6 +51,16 @@ func (c *Client) PutOrderOverLimit(
 	return c.Do(ctx, command)
 }
 
+// PutOrderWithUnlistedTypes is like PutOrder, but the items in the manager's own city can have ticket types that their
+// events do not list, for example to restore an old order. It requires the manager role and feature level 11.
+func (c *Client) PutOrderWithUnlistedTypes(
+	ctx context.Context, customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32,
+) (*Result, error) {
+	command := putOrderCommand(customer, orderID, items, holdSeconds)
+	command.UnlistedTypes = true
+	return c.Do(ctx, command)
+}
+
 func putOrderCommand(customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32) dems.Command {
 	items = slices.Clone(items)
 	for i := range items {

@@ -161,7 +161,7 @@ const extendedOp = 0x80
 const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
 	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart |
 	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing | 1<<dems.ParamVersion | 1<<dems.ParamOverLimit |
-	1<<dems.ParamScannedAt | 1<<dems.ParamCheckedIn | 1<<dems.ParamSeatTypes | 1<<dems.ParamPassedAt
+	1<<dems.ParamScannedAt | 1<<dems.ParamCheckedIn | 1<<dems.ParamSeatTypes | 1<<dems.ParamPassedAt | 1<<dems.ParamUnlistedTypes
 
 // The flags in the first byte of an extension. mustExist and onlyHeld are the values of Command.If.Exists and
 // Command.OnlyHeld, and the others say which optional fields follow. Feature level 2 has only mustExist.
@@ -181,6 +181,7 @@ const (
 	seatTypesTag Tag = iota + 1
 	passedAtTag
 	holderTag
+	unlistedTypesTag
 )
 
 // CommandBytes returns an upper bound for the encoded size of a command.
@@ -260,6 +261,9 @@ func extensionFields(c *Codec, command *dems.Command) {
 	if list.Field(holderTag, command.ChecksHolder()) {
 		c.User(&command.Customer)
 		c.Check(command.ChecksHolder(), "a ticket's holder that is empty, or is no extension")
+	}
+	if list.Field(unlistedTypesTag, command.UnlistedTypes) && c.reading {
+		command.UnlistedTypes = true
 	}
 	list.End()
 

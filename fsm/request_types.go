@@ -62,11 +62,13 @@ func (r *seatRequest) ownSeats(w *want) (own []typedSeat) {
 }
 
 // indexOfUnlistedType returns the index of the first want with a ticket type that its event does not list, or -1. An
-// event may have stopped listing a type, so a want can keep one for as many seats as have it.
+// event may have stopped listing a type, so a want can keep one for as many seats as have it. With UnlistedTypes, which
+// Permit allows only for managers, the wants in the manager's city can have any types.
 func (r *seatRequest) indexOfUnlistedType() int {
 	for at := range r.wanted {
 		w := &r.wanted[at]
-		if w.types == "" {
+		isExempt := r.command.UnlistedTypes && r.command.By.City == w.event.key.ID.City
+		if w.types == "" || isExempt {
 			continue
 		}
 

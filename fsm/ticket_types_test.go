@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/oracle/naive"
 )
 
@@ -78,6 +79,12 @@ func (c *comparison) withTypes(command dems.Command) dems.Command {
 			names = append(names, c.anyWord("Adult", "Adult", "Adult", "Child", "Child", "Child", "", "=1+1"))
 		}
 		(*command.Items)[i].TicketTypes = dems.NewTicketTypes(names...)
+	}
+	if items := command.OrderItems(); len(items) > 0 && c.model.has(feature.UnlistedTypes) && c.oneIn(8) {
+		command.UnlistedTypes = true
+		if !c.oneIn(6) {
+			command.By = c.managerOf(items[0].Event)
+		}
 	}
 	return command
 }

@@ -1,18 +1,10 @@
 package main
 
 import (
-	"bufio"
-	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"dems"
@@ -118,14 +110,14 @@ func TestRandomStatesSurviveExportAndImport(t *testing.T) {
 				ways[format] = []string{plans, source.exported("events", format), source.exported("bookings", format)}
 			}
 			for way, files := range ways {
-				target, said := newBoxOffice(t), ""
+				target, said := newBoxOffice(t).upgraded(), ""
 				for _, file := range files {
 					said = target.says(cli.ExitDone, "import -", file)
 				}
 				if got := target.contents(); got != want {
 					t.Errorf("%s gives\n%s\nwant\n%s", way, got, want)
 				}
-				if strings.Contains(said, "temporarily") != hasFormerType {
+				if strings.Contains(said, "no longer lists") != hasFormerType {
 					t.Errorf("%s: former types: %t, but the import says\n%s", way, hasFormerType, said)
 				}
 			}
@@ -133,45 +125,6 @@ func TestRandomStatesSurviveExportAndImport(t *testing.T) {
 	}
 	if withFormerTypes == 0 {
 		t.Error("no state has a type that its event no longer lists")
-	}
-}
-
-// importUntil runs an import that is interrupted once the cluster has got some of its changes.
-func (b *boxOffice) importUntil(changes int, file string) {
-	b.t.Helper()
-	target, err := url.Parse(b.variables["DEMS_ENDPOINTS"])
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	ctx, interrupt := context.WithCancel(b.t.Context())
-	defer interrupt()
-
-	var wasCut atomic.Bool
-	frontEnd := httputil.NewSingleHostReverseProxy(target)
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/v1/batch" {
-			frontEnd.ServeHTTP(w, r)
-			return
-		}
-
-		var lines []string
-		for scanner := bufio.NewScanner(r.Body); scanner.Scan(); {
-			lines = append(lines, scanner.Text()+"\n")
-		}
-		if slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, `"putOrder"`) }) {
-			lines, w = lines[:changes], httptest.NewRecorder()
-			wasCut.Store(true)
-			defer interrupt()
-		}
-		r.Body = io.NopCloser(strings.NewReader(strings.Join(lines, "")))
-		r.ContentLength = -1
-		frontEnd.ServeHTTP(w, r)
-	}))
-	defer proxy.Close()
-
-	status := run(ctx, []string{"import", "-"}, strings.NewReader(file), io.Discard, io.Discard, boxOfficeAt(b.t, proxy.URL).getenv)
-	if status == cli.ExitDone || !wasCut.Load() {
-		b.t.Fatalf("the import was not interrupted: exit status %d", status)
 	}
 }
 
@@ -186,7 +139,7 @@ func TestOnlyOwnFilesMayHaveFormerTypes(t *testing.T) {
 			"seminar,TORE040331,,,TORC:ann,a,,,1,,Early\nseminar,TORE040331,,,TORC:ann,a,,,2,,Adult": cli.ExitDone,
 		"Customer,Event,Type,Order ID,ticketType\n" + row + "a,Early": cli.ExitRefused,
 	} {
-		b := newBoxOffice(t)
+		b := newBoxOffice(t).upgraded()
 		b.run(cli.ExitDone, "event add "+pan+" --capacity 9 --seats-per-customer 9 --ticket-types Adult", "")
 		b.run(want, "import -", file)
 		if state := b.contents(); !strings.Contains(state, `["Adult"]`) || strings.Contains(state, `["Early","Adult"]`) != (want == cli.ExitDone) {
@@ -227,32 +180,5 @@ func TestAdviceKeepsTheGeneratedIDsInAnotherCity(t *testing.T) {
 
 	if advice := b.says(cli.ExitUsage, line, list, "Name=person"); strings.Contains(advice, "Email=person") {
 		t.Errorf("the advice would book Ann twice:\n%s", advice)
-	}
-}
-
-func TestInterruptedImportRestoresTheListOfTypes(t *testing.T) {
-	t.Parallel()
-
-	const event = "event add " + pan + " --capacity 9 --seats-per-customer 9 --ticket-types "
-	source := newBoxOffice(t)
-	for _, line := range []string{
-		event + "Adult,Early", "order put a --customer TORC:1 " + pan + "=2 --ticket-types Early,Adult",
-		"order put a --customer TORC:2 " + pan + " --ticket-types Early", event + "Adult,Child",
-	} {
-		source.run(cli.ExitDone, line, "")
-	}
-	want, file := source.contents(), source.exported("bookings", "csv")
-
-	for changes := 1; changes <= 3; changes++ { // the list and two orders
-		target := newBoxOffice(t)
-		target.run(cli.ExitDone, event+"Adult,Child", "")
-		target.says(cli.ExitDone, "import - --dry-run", file, "no longer lists (Early at "+pan+")", "2 booked")
-
-		target.importUntil(changes, file)
-		target.says(cli.ExitDone, "event show "+pan, "", "Adult, Child, (import in progress), Early")
-		target.says(cli.ExitDone, "import -", file, "an interrupted import has left temporary ticket types")
-		if got := target.contents(); got != want {
-			t.Errorf("after %d changes, the second import gives\n%s\nwant\n%s", changes, got, want)
-		}
 	}
 }

@@ -199,31 +199,23 @@ func TestImportThatStops(t *testing.T) {
 	s.expect(200, s.requestAfterPreview("", twoShows), twoShows, `"created":1`, `"unchanged":1`)
 }
 
-// To book a ticket type that its event no longer lists (Early), an import makes three writes: it adds the type, books,
-// and restores the list. If the third fails, the next import restores the list.
-func TestUploadFinishesAnImportOfFormerTypes(t *testing.T) {
-	const event, exported = "/v1/events/seminar/TORE040331", "customerID,eventID,eventType,seats,category,orderID,place,ticketType\n"
-	const file = exported + "TORC:ann,TORE040331,seminar,1,,a,,Early\n"
-	s, failingWrite := newSite(t), new(atomic.Int32)
-	s = s.viaNewFrontEnd(failingOnce{s.cluster, failingWrite})
-	stopBeforeRestoring := func(file string) {
-		confirm := s.requestAfterPreview("", file, "lists those types temporarily", `"booked":1`, lacks("unfinished"))
-		failingWrite.Store(3)
-		s.expect(504, confirm, file)
-	}
+func TestUploadKeepsUnlistedTypesOfAnExport(t *testing.T) {
+	const event = "/v1/events/seminar/TORE040331"
+	const file = "customerID,eventID,eventType,seats,category,orderID,place,ticketType\nTORC:ann,TORE040331,seminar,1,,a,,Early\n"
+	s := newSite(t)
 
 	s.expect(201, "PUT "+event, `{"capacity":9}`)
-	stopBeforeRestoring(file)
-	s.expect(200, s.requestAfterPreview("", file, `"unfinished":true`, `"unchanged":1`), file)
+	s.expect(409, "POST /v1/import/preview", file, "upgrade_required", "demsctl cluster upgrade")
+	s.expect(200, "POST /v1/cluster/upgrade", "")
+	s.expect(200, s.requestAfterPreview("", file, `"booked":1`), file, `"booked":1`)
 	s.expect(200, "GET "+event, "", lacks("ticketTypes"))
+	s.expect(200, "GET /v1/customers/TORC:ann/orders/a", "", `"Early"`)
 
-	// If the event's list of ticket types is full, the temporary list has to drop some. The second run can't restore
-	// them, and can only report that.
-	const other = exported + "TORC:bob,TORE040331,seminar,1,,a,,Early\n"
-	s.expect(200, "PUT "+event, `{"ticketTypes":["`+strings.Join(strings.Split("abcdefghijklmnop", ""), `","`)+`"]}`)
-	stopBeforeRestoring(other)
-	s.expect(200, s.requestAfterPreview("", other, "import the events again"), other)
-	s.expect(200, "GET "+event, "", `"m","n"]`) // of the 16 types, o and p made room for Early and the import's marker
+	const order = "PUT /v1/customers/TORC:bob/orders/b"
+	const items = `{"items":[{"eventType":"seminar","eventID":"TORE040331","seats":1,"ticketTypes":["Early"]}]`
+	s.expect(409, order, items+"}", "unknown_ticket_type")
+	s.expect(201, order, items+`,"unlistedTypes":true}`)
+	s.expect(200, "GET /v1/changes", "", `"unlistedTypes":true`)
 }
 
 func TestImportEndsWithItsToken(t *testing.T) {

@@ -129,6 +129,8 @@ const (
 	// GuestRecords means that events remember who has left them and which customers imported rows stand for, and that
 	// the state has a secret for the IDs of imported guests.
 	GuestRecords
+	// UnlistedTypes means that a manager's order can have ticket types that their event does not list.
+	UnlistedTypes
 )
 
 // levels has the first level of each feature.
@@ -146,7 +148,7 @@ var levels = [...]uint8{
 	AcceptedLoss: 11,
 	SpentProofs:  11, Countdown: 11, GuardedRemovals: 11, KeptCapacity: 11, MovingCloses: 11, KeptTypes: 11, WaitingTypes: 11,
 	ExtendedOffers: 11, WaitingListMail: 11, ErasedWaits: 11, CustomClosing: 11, OrderedScans: 11,
-	CheckedHolders: 11, CheckedWebhooks: 11, GuestRecords: 11,
+	CheckedHolders: 11, CheckedWebhooks: 11, GuestRecords: 11, UnlistedTypes: 11,
 }
 
 // versions has the first version of DEMS that knows each level.

@@ -132,6 +132,8 @@ func Command(t *rapid.T) dems.Command {
 			c.Retyping = &dems.Retyping{TicketType: TicketType(t)}
 		case dems.ParamOverLimit:
 			c.OverLimit = own(t)
+		case dems.ParamUnlistedTypes:
+			c.UnlistedTypes = own(t)
 		case dems.ParamScannedAt, dems.ParamCheckedIn:
 			if own(t) && !c.All {
 				c.ScannedAt = time.UnixMilli(rapid.Int64Range(0, 1<<42).Draw(t, "scanned at")).UTC()

@@ -55,6 +55,7 @@ func ExtendedRequest(op dems.Op) dems.Request {
 	r.State = "held"
 	r.Bookings, r.To = "rebook", "conference/TORA110519"
 	r.Version, r.OverLimit = "815", "true"
+	r.UnlistedTypes = "true"
 	r.ScannedAt, r.CheckedIn = "2019-05-10T08:45:00.25Z", "2019-05-10T08:45:00.25Z"
 	r.PassedAt = "2019-05-10T08:50:00.5Z"
 	r.Places, r.Apart = `["Stalls/A/1","Stalls/A/2"]`, "true"

@@ -5,6 +5,7 @@ package release
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -30,6 +31,10 @@ func TestPromisedRoutes(t *testing.T) {
 	for _, route := range []string{"post /v1/import", "post /v1/import/preview"} {
 		delete(promised, route+" parameters ids schema default auto")
 	}
+	// And this one: imports leave no temporary ticket types, so a preview never has the optional field unfinished.
+	maps.DeleteFunc(promised, func(line string, _ bool) bool {
+		return strings.HasPrefix(line, "post /v1/import/preview ") && strings.Contains(line, " properties unfinished")
+	})
 	expectKept(t, promised, offered, "error 409 content application/problem+json schema properties code enum event_full")
 }
 

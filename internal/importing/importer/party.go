@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/importing/sheet"
 )
 
@@ -286,8 +287,8 @@ func (p *Plan) partyStep(o *party) Step {
 		added := slices.DeleteFunc(o.items(), o.isPresent)
 		var checked []dems.Item
 		for _, item := range added {
-			if item.TicketTypes != "" && p.mayListTypes(o, item.Event) {
-				step.exportedItems = append(step.exportedItems, item)
+			if p.keepsTypes(o, item) && feature.Has(p.options.Catalogue.Level, feature.UnlistedTypes) {
+				step.Command.UnlistedTypes = true
 			} else {
 				checked = append(checked, item)
 			}

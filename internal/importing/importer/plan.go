@@ -81,7 +81,6 @@ type Plan struct {
 	past    pastEvents
 
 	types  ticketTypes
-	former formerTypes
 	halls  halls
 	ledger *ledger // nil unless it is a dry run of a table
 
@@ -149,7 +148,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 
-	if err := p.readFormerTypes(ctx, cluster); err != nil {
+	if err := p.checkExportedTypes(ctx, cluster); err != nil {
 		return nil, err
 	}
 	if file.Format == sheet.NDJSON {

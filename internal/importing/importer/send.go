@@ -54,12 +54,11 @@ type Tally struct {
 
 	listener Listener
 	affected affected
-	extended map[dems.EventKey]bool // the events that temporarily offer discontinued ticket types; see former_types.go
 }
 
 // NewTally returns the tally of a plan before its first step.
 func (p *Plan) NewTally(listener Listener) *Tally {
-	return &Tally{Counts: p.Skipped(), listener: listener, extended: make(map[dems.EventKey]bool)}
+	return &Tally{Counts: p.Skipped(), listener: listener}
 }
 
 // refuse counts each row of a step as rejected.
@@ -96,8 +95,6 @@ func (t *Tally) foretell(step Step) error {
 // count adds reply, the result of step, to the tally.
 func (t *Tally) count(step Step, reply Reply) error {
 	switch {
-	case step.typeChange != 0:
-		return t.countTypeChange(step, reply)
 	case reply.Code == dems.OK && reply.Replayed && step.Command.Key != "":
 		t.Unchanged += step.Rows()
 	case reply.Code == dems.OK:
@@ -118,7 +115,7 @@ func (p *Plan) Preview(tally *Tally) error {
 
 	for step, err := range p.Steps() {
 		switch {
-		case err != nil, step.typeChange != 0:
+		case err != nil:
 		case step.Unchanged:
 			tally.Unchanged += step.Rows()
 		case step.Refusal != nil:
@@ -210,8 +207,7 @@ type stepQueue struct {
 func (q *stepQueue) commands(steps iter.Seq2[Step, error], keyPrefix string) iter.Seq[dems.Command] {
 	return func(yield func(dems.Command) bool) {
 		for step, err := range steps {
-			// A step that sets a list of ticket types must take effect in every attempt, so it gets no key.
-			if keyPrefix != "" && step.Command.Key == "" && step.Command.Op.Mutates() && step.typeChange == 0 {
+			if keyPrefix != "" && step.Command.Key == "" && step.Command.Op.Mutates() {
 				step.Command.Key = keyPrefix + strconv.Itoa(step.Index)
 				if step.sequel > 0 {
 					step.Command.Key += "." + strconv.Itoa(step.sequel)

@@ -37,14 +37,11 @@ type Step struct {
 	holder            dems.UserID // of the ticket that Command cancels
 	sequel            int         // how many earlier steps the row has; a row may cancel several tickets
 	needsAutoCapacity bool        // Command sets a fixed capacity, and a later command makes it automatic
-
-	exportedItems []dems.Item // new ones, whose ticket types the event may no longer list
-	typeChange    typeChange
 }
 
 // Rows returns the number of rows that the step stands for.
 func (s *Step) Rows() int {
-	if s.typeChange != 0 || s.sequel > 0 {
+	if s.sequel > 0 {
 		return 0
 	}
 	return max(len(s.Parts), 1)
@@ -102,7 +99,7 @@ func (p *Plan) NewTypes() (types []dems.NamedType) {
 
 // Steps returns a step for each row that is neither cancelled nor invalid, in the order of the file, but with
 // events before bookings. The rows of a party have one step, for which later rows of its events wait. Range over
-// it once, unless KeepSteps was called. The steps that list former ticket types stand for no row.
+// it once, unless KeepSteps was called.
 func (p *Plan) Steps() iter.Seq2[Step, error] {
 	if p.kept == nil {
 		return p.makeSteps()
@@ -137,9 +134,7 @@ func (p *Plan) KeepSteps() error {
 	return nil
 }
 
-func (p *Plan) makeSteps() iter.Seq2[Step, error] { return p.listingFormerTypes(p.stepsOfRows()) }
-
-func (p *Plan) stepsOfRows() iter.Seq2[Step, error] {
+func (p *Plan) makeSteps() iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
 		for _, step := range p.cancellations() { // first, because other rows may need their seats
 			if !yield(step, nil) {

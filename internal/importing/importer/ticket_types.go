@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/importing/sheet"
 )
 
@@ -185,6 +188,90 @@ func (p *Plan) checkListed(items ...dems.Item) *dems.Error {
 		}
 	}
 	return nil
+}
+
+// keepsTypes reports whether item, which belongs to o, has ticket types that it keeps even if its event does not list them.
+// That is so for exports only, because an unlisted type in another application's file is more likely a typing error.
+func (p *Plan) keepsTypes(o *party, item dems.Item) bool {
+	return o.isExported && item.TicketTypes != "" && item.Event.ID.Valid() && p.manages(item.Event.ID.City)
+}
+
+// checkExportedTypes notes the new seats of an export whose ticket types are no longer listed. It returns an error if the
+// cluster's feature level cannot book them.
+func (p *Plan) checkExportedTypes(ctx context.Context, cluster Cluster) error {
+	wanted := make(map[dems.EventKey]map[dems.TicketTypes]bool)
+	for _, o := range p.parties {
+		for _, part := range o.parts {
+			if !p.keepsTypes(o, part.Item) || p.invalid[part.Index] || indexOfItem(o.present, part.Item) >= 0 {
+				continue
+			}
+			if wanted[part.Event] == nil {
+				wanted[part.Event] = make(map[dems.TicketTypes]bool)
+			}
+			wanted[part.Event][part.TicketTypes] = true
+		}
+	}
+
+	events := sortedEvents(wanted)
+	if err := p.readTypesOfLines(ctx, cluster, events); err != nil {
+		return err
+	}
+
+	var unlisted examples
+	for _, key := range events {
+		listed, known := p.typesAfter(key)
+		if p.file.Format == sheet.NDJSON {
+			listed, known = p.types.ofLines[key]
+		}
+		for _, types := range slices.Sorted(maps.Keys(wanted[key])) {
+			if name := firstUnlisted(types, listed); known && name != "" {
+				unlisted.add("%q at %s", name, key)
+				break
+			}
+		}
+	}
+
+	switch {
+	case unlisted.count == 0:
+	case feature.Has(p.options.Catalogue.Level, feature.UnlistedTypes):
+		p.note("some seats keep ticket types that their event no longer lists (%s)", &unlisted)
+	default:
+		return dems.Errorf(dems.UpgradeRequired, "Some seats have ticket types that their event no longer lists (%s), so nothing "+
+			"was imported. Such seats need feature level %d. Ask an operator to run demsctl cluster upgrade, then import the "+
+			"file again.", &unlisted, feature.UnlistedTypes.Level())
+	}
+	return nil
+}
+
+// readTypesOfLines completes p.types.ofLines with those of events whose types no line of NDJSON sets, if they exist or a
+// line creates them.
+func (p *Plan) readTypesOfLines(ctx context.Context, cluster Cluster, events []dems.EventKey) error {
+	var questions []dems.Command
+	for _, key := range events {
+		if _, isSet := p.types.ofLines[key]; isSet || p.file.Format != sheet.NDJSON {
+			continue
+		}
+		if _, mayBeCreated := p.halls.ofLines[key]; mayBeCreated {
+			p.types.ofLines[key] = ""
+		}
+		if p.canRead(key) {
+			questions = append(questions, dems.Command{Op: dems.GetEvent, Event: key})
+		}
+	}
+	if len(questions) == 0 {
+		return nil
+	}
+
+	err := cluster.Ask(ctx, questions, func(question *dems.Command, answer *Answer) {
+		p.types.ofLines[question.Event] = answer.Event.TicketTypes
+		p.keptBytes += len(answer.Event.TicketTypes)
+	})
+	return cmp.Or(err, p.checkKept())
+}
+
+// sortedEvents returns the keys of byEvent in a fixed order.
+func sortedEvents[V any](byEvent map[dems.EventKey]V) []dems.EventKey {
+	return slices.SortedFunc(maps.Keys(byEvent), func(a, b dems.EventKey) int { return strings.Compare(a.String(), b.String()) })
 }
 
 // checkRepeatedTypes rejects rows that list one ticket or place with different types.

@@ -50,8 +50,9 @@ func (l *Ledger) checkTypes(c *dems.Change, asked dems.Item, item *dems.OrderIte
 	e := l.event(item.Event)
 	had, seats := e.broughtTypes(c, item.Category)
 	has, listed := countTypes(item.TicketTypes), countTypes(e.details.TicketTypes)
+	isExempt := c.UnlistedTypes && c.By.IsManager() && c.By.City == e.key.ID.City
 	for name, count := range has {
-		if isOffered := asked.TicketTypes != "" && listed[name] > 0; count > had[name] && !isOffered {
+		if isOffered := asked.TicketTypes != "" && (listed[name] > 0 || isExempt); count > had[name] && !isOffered {
 			l.objectf("a seat of %s gets the type %q", e.key, name)
 		}
 	}

@@ -366,7 +366,10 @@ func (s State) judgeOrder(r *draft) (dems.Code, int) {
 	if at := slices.IndexFunc(r.claims, isUnsold); at >= 0 {
 		return dems.UnknownCategory, at
 	}
-	if at := slices.IndexFunc(r.claims, s.asksUnlistedType); at >= 0 {
+	hasWrongType := func(one claim) bool {
+		return s.asksUnlistedType(one) && !(c.UnlistedTypes && c.By.City == one.event.ID.City)
+	}
+	if at := slices.IndexFunc(r.claims, hasWrongType); at >= 0 {
 		return dems.UnknownTicketType, at
 	}
 	if r.next.isHeld && !isNew && !r.former.isHeld {

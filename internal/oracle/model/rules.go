@@ -79,7 +79,7 @@ func (s State) Do(c *dems.Command) (State, dems.Result) {
 		c.Plan != nil && c.Plan.Drawing != nil && !s.has(feature.Drawings),
 		c.Bookings == dems.Archive && !s.has(feature.Seasons), c.OverLimit && !s.has(feature.OverLimit),
 		!c.ScannedAt.IsZero() && !s.has(feature.LateScans), c.TicketTypes != "" && !s.has(feature.WaitingTypes),
-		!c.PassedAt.IsZero() && !s.has(feature.OrderedScans):
+		!c.PassedAt.IsZero() && !s.has(feature.OrderedScans), c.UnlistedTypes && !s.has(feature.UnlistedTypes):
 		return s, refused(dems.UpgradeRequired)
 	}
 
@@ -104,7 +104,7 @@ func (s State) permitted(r rule, c *dems.Command) dems.Code {
 	if c.FromOrder != nil {
 		r.roles = sellers
 	}
-	if c.All || lacksCode || c.Exchange || c.OverLimit {
+	if c.All || lacksCode || c.Exchange || c.OverLimit || c.UnlistedTypes {
 		r.roles = managers
 	}
 

@@ -27,8 +27,7 @@ type Preview struct {
 	LastDate  dems.Date `json:"lastDate,omitzero"`
 	Over      int       `json:"over,omitzero"` // how many events with custom IDs would get a date in the past
 
-	Unfinished bool               `json:"unfinished,omitzero"` // see importer.Plan.IsUnfinished
-	Mail       *importer.Audience `json:"mail,omitzero"`
+	Mail *importer.Audience `json:"mail,omitzero"`
 
 	Accounts *importer.AccountCounts `json:"accounts,omitzero"`
 }
@@ -219,7 +218,6 @@ func describeFile(file *sheet.File, plan *importer.Plan) *Preview {
 	preview.Tables = plan.Tables()
 	preview.Over = plan.Over()
 	preview.Accounts = plan.AccountCounts()
-	preview.Unfinished = plan.IsUnfinished()
 	return preview
 }
 
