@@ -45,6 +45,9 @@ type Spreadsheet struct {
 	Closes string // "move" or "keep": what to do with a closing time that a row repeats, although it changes the start
 	Past   string // "move" lets rows move existing events into the past
 
+	HiddenRows string // "skip" or "read": what to do with the rows that a workbook hides
+	Duplicates string // "skip" or "add": what to do with a row that has the guest and ticket type of an earlier one
+
 	Contacts       bool   // also stores the guests' names and email addresses
 	ContactChanges string // "apply" or "keep": what to do with a contact that needs confirmation
 	Accounts       string // "use" (the default) or "ignore": what to do with a new row that has the name and address of an account
@@ -62,6 +65,8 @@ func (s *Spreadsheet) query() url.Values {
 
 	set("name", s.Name, s.Name != "")
 	set("sheet", s.Sheet, s.Sheet != "")
+	set("hidden-rows", s.HiddenRows, s.HiddenRows != "")
+	set("duplicates", s.Duplicates, s.Duplicates != "")
 	set("encoding", s.Encoding, s.Encoding != "")
 	set("type", s.Type, s.Type != "")
 	set("capacity", strconv.FormatUint(uint64(s.Capacity), 10), s.Capacity != 0)

@@ -379,7 +379,7 @@ func TestGuestsWithTypesAndWithoutOrders(t *testing.T) {
 	for _, rows := range []string{"ann,Adult,yes\nann,Adult,no", "ann,Adult,yes\nann,,no", "ann,,yes\nann,Adult,no"} {
 		b.says(cli.ExitUsage, line, answers+rows, "row 3 says that this guest is not coming")
 	}
-	b.says(cli.ExitDone, line+" --dry-run", answers+"ann,Adult,yes\nann,Adult,yes", "row 3 has the same guest and ticket type as an earlier row")
+	b.says(cli.ExitUsage, line+" --dry-run", answers+"ann,Adult,yes\nann,Adult,yes", "row 3", "--duplicates")
 	if text := b.says(cli.ExitDone, line+" --dry-run", answers+"ann,Adult,yes\nann,Child,yes"); strings.Contains(text, "earlier row") {
 		t.Errorf("a family gets a warning:\n%s", text)
 	}

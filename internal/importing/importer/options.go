@@ -19,12 +19,13 @@ type Options struct {
 	ContactChanges ContactChoice
 	Accounts       AccountChoice
 	Cancelled      CancelledChoice
-	Rebook         bool // guests who have given up their seats are booked again
-	SendsMail      bool // the cluster emails its guests; see Plan.Audience
-	SkipInvalid    bool // rows with problems are left out, and the rest is imported
-	OverLimit      bool // orders are exempt from seatsPerCustomer
-	DryRun         bool // the steps will only be shown, so the plan predicts what the cluster would reject
-	KeepCauses     bool // fill in Plan.Causes
+	Duplicates     string // addDuplicates, skipDuplicates, or "" to ask
+	Rebook         bool   // guests who have given up their seats are booked again
+	SendsMail      bool   // the cluster emails its guests; see Plan.Audience
+	SkipInvalid    bool   // rows with problems are left out, and the rest is imported
+	OverLimit      bool   // orders are exempt from seatsPerCustomer
+	DryRun         bool   // the steps will only be shown, so the plan predicts what the cluster would reject
+	KeepCauses     bool   // fill in Plan.Causes
 
 	// These limit the memory and the time of a plan; 0 means no limit. Exceeding one causes an error for which
 	// sheet.IsLimit is true.
@@ -120,7 +121,7 @@ const (
 
 // Flags has the names of all flags that Set takes.
 var Flags = []string{
-	sheet.FlagEncoding,
+	sheet.FlagEncoding, sheet.FlagHiddenRows, FlagDuplicates,
 	sheet.FlagType, sheet.FlagCapacity, sheet.FlagDateOrder, sheet.FlagYear, sheet.FlagColumn, sheet.FlagAddTypes,
 	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid, sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest,
 	sheet.FlagZones, sheet.FlagDoubtful, sheet.FlagTwoYears, FlagOverLimit, sheet.FlagContacts, FlagContactChanges, FlagAccounts,
@@ -168,6 +169,11 @@ func (o *Options) Set(flag sheet.Flag) error {
 		o.IDs = IDChoice(value)
 		if o.IDs != OwnIDs && o.IDs != AutoIDs {
 			return fmt.Errorf("--ids %q: use own or auto", flag.Value)
+		}
+	case FlagDuplicates:
+		o.Duplicates = value
+		if value != addDuplicates && value != skipDuplicates {
+			return fmt.Errorf("--duplicates %q: use add or skip", flag.Value)
 		}
 	case FlagSkipInvalid:
 		o.SkipInvalid = true

@@ -17,7 +17,8 @@ type Part struct {
 	Index int // of the row
 	dems.Item
 
-	ticket uint64
+	ticket      uint64
+	isDuplicate bool // an earlier row has the same guest and ticket type, so a form may have been sent twice
 }
 
 // party is the rows that make one command: those of an order, or those of a guest list for one booking.
@@ -31,7 +32,9 @@ type party struct {
 
 	isExported bool // DEMS has written the rows, so their ticket types were valid once
 
-	isShrunk  bool        // cancelled rows stand for some of the seats that the party has; see ticketsOf
+	isShrunk        bool // cancelled rows stand for some of the seats that the party has; see ticketsOf
+	skipsDuplicates bool // see Options.Duplicates
+
 	isImplied bool        // the rows have no order ID, but were given one because ticket types need an order
 	refusal   *dems.Error // see markDoubledGuests
 
@@ -101,13 +104,13 @@ func (p *Plan) join(row *sheet.Row) {
 		item.Seats = command.Seats
 		p.types.areAsked = true
 	}
-	if row.LacksOrder && isAnswer(row) && joined.has(item) { // a form may have been sent twice
-		p.note("%s has the same guest and ticket type as an earlier row, so its seats are added to that row's", row.Location)
-	}
+	part := Part{Location: row.Location, Index: row.Index, Item: item, ticket: command.Ticket}
+	part.isDuplicate = row.LacksOrder && isAnswer(row) && joined.has(item)
 
+	joined.skipsDuplicates = p.options.Duplicates == skipDuplicates
 	joined.isExported = joined.isExported || row.Exported
 	joined.isImplied = joined.isImplied || row.LacksOrder
-	joined.parts = append(joined.parts, Part{Location: row.Location, Index: row.Index, Item: item, ticket: command.Ticket})
+	joined.parts = append(joined.parts, part)
 	joined.seconds = max(joined.seconds, command.Seconds)
 	p.orders = p.orders || key.orderID != ""
 }
@@ -131,6 +134,38 @@ func (p *Plan) leaveParty(row *sheet.Row) {
 func (o *party) has(item dems.Item) bool {
 	isSame := func(part Part) bool { return part.Item == item }
 	return item.Event.ID.Valid() && len(o.parts) < dems.MaxSeats && slices.ContainsFunc(o.parts, isSame)
+}
+
+// FlagDuplicates says what to do with a row that has the guest and the ticket type of an earlier row.
+const FlagDuplicates = "duplicates"
+
+// The values of --duplicates.
+const addDuplicates, skipDuplicates = "add", "skip"
+
+// askAboutDuplicates rejects the duplicate rows of new orders, unless the options say whether they add seats.
+func (p *Plan) askAboutDuplicates() {
+	var duplicates []Part
+	for _, o := range p.parties {
+		for _, part := range o.parts {
+			if part.isDuplicate && o.present == nil && p.options.Duplicates == "" && !p.invalid[part.Index] {
+				duplicates = append(duplicates, part)
+			}
+		}
+	}
+	if duplicates == nil {
+		return
+	}
+
+	answers := []sheet.Flag{
+		{Name: FlagDuplicates, Value: skipDuplicates, Why: "counts these rows once, as for a form that was sent twice"},
+		{Name: FlagDuplicates, Value: addDuplicates, Why: "books additional seats for these rows"},
+	}
+	slices.SortFunc(duplicates, func(a, b Part) int { return a.Index - b.Index })
+	for _, part := range duplicates {
+		p.reject(part.Index, &sheet.Problem{Location: part.Location, Answers: answers,
+			Cause: "an earlier row has the same guest and ticket type; pass --duplicates skip or --duplicates add"})
+	}
+	p.rejectBrokenParties()
 }
 
 // kindParty is the kind of problem that a row has because of another row of its party.
@@ -217,6 +252,7 @@ func (o *party) items() (items []dems.Item) {
 		switch {
 		case len(items) > dems.MaxOrderItems:
 			return items
+		case part.isDuplicate && o.skipsDuplicates:
 		case at < 0:
 			items = append(items, part.Item)
 		case part.ticket == 0 && part.Places == "", !listed[ticket]:

@@ -148,6 +148,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 
+	p.askAboutDuplicates()
 	if err := p.checkExportedTypes(ctx, cluster); err != nil {
 		return nil, err
 	}

@@ -53,6 +53,7 @@ type sheetParser struct {
 	cells    []storedCell // of the row
 	index    int          // of its last cell
 	rowBytes int          // of its text
+	isHidden bool
 
 	hidden int            // the number of hidden rows
 	merged map[int][]span // by the index of their first column; nil: they are not wanted
@@ -111,7 +112,9 @@ func (p *sheetParser) readRow(element xml.StartElement) error {
 	if number <= p.number || number > excelize.TotalRows {
 		return errors.New("its rows are out of order, or beyond the limit of 1048576 rows a sheet")
 	}
-	if hidden := attribute(element, "hidden"); hidden == "1" || hidden == "true" {
+	hidden := attribute(element, "hidden")
+	p.isHidden = hidden == "1" || hidden == "true"
+	if p.isHidden {
 		p.hidden++
 	}
 

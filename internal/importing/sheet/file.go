@@ -33,7 +33,8 @@ type File struct {
 	limits   Limits
 	mappings Mappings          // those that Open was given
 	encoding encoding.Encoding // from --encoding, or nil
-	stopped  func() error      // the Err of the context
+	mask     masker
+	stopped  func() error // the Err of the context
 	tables   []*table
 	causes   []string // the distinct causes of faults, stored once because a file can have millions of faults
 	records  spool
@@ -43,6 +44,8 @@ type File struct {
 	document  []byte
 	// mergedBytes counts the text that was copied down into merged cells.
 	mergedBytes int
+	// isSheetChosen says that --sheet has selected the one sheet that was read.
+	isSheetChosen bool
 	// cells and textBytes are the totals of all records.
 	cells, textBytes int
 }
@@ -56,6 +59,7 @@ type table struct {
 	rows      int
 	width     int       // of the widest row
 	overlong  int       // rows with cells beyond the header in which findSplit finds nothing
+	hidden    []int     // the numbers of the first hidden rows
 	profiles  []profile // for each cell of the header
 }
 
@@ -70,6 +74,7 @@ type record struct {
 	// Beyond is the index of the first filled cell beyond the header, if such cells are the row's only problem.
 	// Otherwise it is 0.
 	Beyond int
+	Hidden bool // by a filter, or by hand
 }
 
 // fault is the reason why a cell has no value. It matters only if its column is read.
@@ -88,13 +93,17 @@ func Open(ctx context.Context, source io.Reader, name, sheet string, mappings ..
 	return (&File{name: name, limits: fileLimits, mappings: mappings}).openSource(ctx, source, sheet)
 }
 
-// Open is the function of that name with the encoding and the mappings of o.
+// Open is the function of that name with the encoding and the mappings of o. It also uses HidesNames and Today.
 func (o *Options) Open(ctx context.Context, source io.Reader, name, sheet string) (*File, error) {
 	return o.newFile(name, fileLimits).openSource(ctx, source, sheet)
 }
 
 func (o *Options) newFile(name string, limits Limits) *File {
-	return &File{name: name, limits: limits, mappings: o.HeaderHints(), encoding: o.encoding}
+	f := &File{name: name, limits: limits, mappings: o.HeaderHints(), encoding: o.encoding}
+	if o.HidesNames {
+		f.mask.thisYear = o.Today.Year()
+	}
+	return f
 }
 
 func (f *File) openSource(ctx context.Context, source io.Reader, sheet string) (*File, error) {
@@ -128,7 +137,15 @@ func (f *File) open(ctx context.Context, contents *io.SectionReader, sheet strin
 	contents = io.NewSectionReader(stoppable{contents, f.Proceed}, 0, contents.Size())
 	if err := cmp.Or(f.read(contents, f.name, sheet), buffered.Flush(), ctx.Err()); err != nil {
 		f.Close()
+		problem, _ := errors.AsType[*Problem](err)
+		f.mask.problem(problem)
 		return nil, cmp.Or(ctx.Err(), err)
+	}
+
+	for _, t := range f.tables {
+		for i := range t.profiles {
+			t.profiles[i].mask = f.mask
+		}
 	}
 	return f, nil
 }
@@ -265,6 +282,7 @@ func (f *File) readWorkbook(contents *io.SectionReader, wanted string) (err erro
 		f.Sheets = append(f.Sheets, sheet.name)
 	}
 	if wanted != "" {
+		f.isSheetChosen = true
 		at := slices.Index(f.Sheets, wanted)
 		if at < 0 {
 			at = slices.IndexFunc(f.Sheets, func(name string) bool { return foldName(name) == foldName(wanted) })
@@ -341,7 +359,7 @@ func (f *File) readSheet(book *workbook, sheet sheetPart, foreign bool) error {
 		return fmt.Errorf("sheet %q: %w", name, err)
 	}
 
-	if reader.hidden > 0 {
+	if reader.hidden > 0 && f.isHeading != nil { // an import asks instead; see askAboutSheets
 		f.note("sheet %q has hidden rows; they are read, too", name)
 	}
 	return nil
@@ -365,6 +383,10 @@ func (f *File) causeOf(err error) int {
 }
 
 func (f *File) add(r *record) error {
+	f.mask.problem(r.Problem)
+	if r.Hidden && len(f.tables[r.Table].hidden) < listedHiddenRows {
+		f.tables[r.Table].hidden = append(f.tables[r.Table].hidden, r.Number)
+	}
 	f.Rows++
 	f.cells += len(r.Cells)
 	for _, text := range r.Cells {

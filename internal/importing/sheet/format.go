@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"dems/internal/program/safetext"
 )
 
 // Format is a kind of file.
@@ -39,6 +41,8 @@ var signatures = []struct{ start, what string }{
 var (
 	jsonObject = regexp.MustCompile(`^\s*\{\s*["}]`)
 	jsonArray  = regexp.MustCompile(`^\s*\[\s*[{\]]`)
+	jsonRows   = regexp.MustCompile(`^\s*\[\s*\[\s*"`)
+	jsonOp     = regexp.MustCompile(`"op"\s*:`)
 	// jsonDocument matches the start of an object that spans several lines or contains a list of objects.
 	jsonDocument = regexp.MustCompile(`^\s*\{[ \t]*(?:[\r\n]|(?:"[^"]*"\s*:[^\n\[{]*)?[\[{][ \t]*[\r\n{])`)
 	yaml         = regexp.MustCompile(`^(?:---\s+)?(?:\w+:\s+)?- \w+: .*\n +\w+:`)
@@ -65,14 +69,17 @@ func isArchive(start []byte) (bool, error) {
 // extensions .ndjson and .jsonl also select NDJSON, unless the content is recognised as an unsupported format.
 func textFormat(name string, start []byte) (Format, error) {
 	extension := strings.ToLower(filepath.Ext(name))
+	hasOps := jsonOp.Match(start)
 
 	switch {
+	case jsonArray.Match(start) && hasOps:
+		return "", convertJSON("array of operations", NDJSON, "-c '.[]'", name)
 	case jsonArray.Match(start):
-		return "", errors.New("the file is a JSON array; convert it to NDJSON, with one object per line, for " +
-			"example with jq -c '.[]'")
-	case jsonDocument.Match(start) && !bytes.Contains(start, []byte(`"op"`)):
-		return "", errors.New("the file is a JSON document, which cannot be imported; convert its list to a " +
-			"table, for example with jq -r '.events[] | [.title, .date, .time] | @csv', and add a header")
+		return "", convertJSON("array", CSV, "-r '"+recordsToCSV+"'", name)
+	case jsonRows.Match(start):
+		return "", convertJSON("array", CSV, "-r '.[] | @csv'", name)
+	case jsonDocument.Match(start) && !hasOps:
+		return "", convertJSON("document", CSV, "-r 'first(.. | arrays | select(.[0] | objects)) | "+recordsToCSV+"'", name)
 	case yaml.Match(start):
 		return "", errors.New("the file is YAML, which cannot be imported; convert its list to a table, for " +
 			"example with yq -o csv")
@@ -86,4 +93,19 @@ func textFormat(name string, start []byte) (Format, error) {
 		return "", errors.New("the file is empty")
 	}
 	return CSV, nil
+}
+
+// recordsToCSV is a jq filter that turns an array of objects into a table with a column for each key. Lists stay JSON.
+const recordsToCSV = `(add | keys_unsorted) as $k | $k, (.[] | [.[$k[]]] | map(iterables |= tojson)) | @csv`
+
+// convertJSON returns the error for the file name, which is a kind of JSON that jq converts to format with arguments.
+func convertJSON(kind string, format Format, arguments, name string) error {
+	switch {
+	case name == "" || name == "-":
+		name = "FILE"
+	case strings.HasPrefix(name, "-"):
+		name = "./" + name
+	}
+	return fmt.Errorf("the file is a JSON %s, which cannot be imported; convert it to %s, and import the result: jq %s %s > %s",
+		kind, strings.ToUpper(string(format)), arguments, safetext.ShellWord(name), safetext.ShellWord(name+"."+string(format)))
 }

@@ -26,6 +26,7 @@ type line struct {
 	number  int // from 1
 	cells   []cell
 	problem *Problem // why its cells cannot be told apart, or nil
+	hidden  bool
 }
 
 type cell struct {

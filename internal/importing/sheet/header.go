@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // countKnown returns how many different known columns a row names.
@@ -271,9 +272,10 @@ func listCells(cells []cell) string {
 	}
 
 	var texts []string
+	mask := masker{thisYear: time.Now().Year()} // without a header, the row may still be a guest's
 	for _, c := range cells {
 		if filled(c) && len(texts) < 40 {
-			texts = append(texts, Excerpt(c.trimmed()))
+			texts = append(texts, Excerpt(mask.sample(c.trimmed())))
 		}
 	}
 	return strings.Join(texts, ", ")

@@ -18,7 +18,9 @@ import (
 func (r *Reading) parseLine(text string, row *Row) *Problem {
 	request, exported, err := decodeLine(text)
 	if err != nil {
-		return &Problem{Value: text, Cause: err.Error()}
+		problem := &Problem{Value: text, Cause: err.Error()}
+		r.file.mask.problem(problem) // the line may be any record
+		return problem
 	}
 
 	if exported.orderID != "" { // set first, so that a problem with this line rejects its whole order
@@ -78,6 +80,10 @@ func decodeLine(text string) (request dems.Request, exported exportedMembers, er
 		return request, exported, errors.New("put one JSON object on each line")
 	}
 
+	if members["op"] == nil {
+		return request, exported, errors.New("op must name an operation, such as addEvent or bookEvent; if each line is a row of " +
+			"a table, convert the file to CSV, and import that: jq -rs '" + recordsToCSV + "' FILE > FILE.csv")
+	}
 	err = json.Unmarshal(members["op"], &request.Op)
 	op, known := dems.ParseOp(request.Op)
 	if err != nil || !known {

@@ -48,6 +48,7 @@ type Options struct {
 
 	contactColumns []contactMapping
 	encoding       encoding.Encoding // nil for UTF-8
+	hiddenRows     string            // readHidden, skipHidden, or "" to ask
 }
 
 // Flag is an option as a command line has it.
@@ -135,6 +136,11 @@ func (o *Options) Set(flag Flag) (err error) {
 		}
 	case FlagColumn:
 		err = o.addMapping(flag.Value)
+	case FlagHiddenRows:
+		o.hiddenRows = strings.ToLower(flag.Value)
+		if o.hiddenRows != readHidden && o.hiddenRows != skipHidden {
+			err = errors.New("use read or skip")
+		}
 	case FlagEncoding:
 		o.encoding, err = parseEncoding(flag.Value)
 	case FlagContacts:

@@ -3,6 +3,7 @@ package sheet
 import (
 	"fmt"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -75,11 +76,14 @@ func Cut(text string, characters int) string {
 	return text
 }
 
-// Initials shortens "Ann Lee" to "A… L…", and an address to "a…@…".
+// Initials shortens "Ann Lee" to "A… L…", an address to "a…@…", and "06 12 34" to "0… … …".
 func Initials(text string) string {
 	words := strings.Fields(text)
 	for i, word := range words {
 		words[i] = Cut(word, 1)
+		if first, _ := utf8.DecodeRuneInString(word); i > 0 && unicode.IsDigit(first) {
+			words[i] = "…"
+		}
 		if strings.Contains(word, "@") {
 			words[i] += "@…"
 		}

@@ -22,6 +22,7 @@ type profile struct {
 	counts   []int    // how often each sample occurs; counting stops at maxSamples samples
 	repeats  bool     // one of the samples came again
 	numbered int      // samples that equal their position, from 1, as row numbers do
+	mask     masker
 }
 
 const (
@@ -103,7 +104,7 @@ func (p *profile) examples() string {
 
 	var quoted []string
 	for _, sample := range p.samples[:min(len(p.samples), 2)] {
-		quoted = append(quoted, Excerpt(sample))
+		quoted = append(quoted, Excerpt(p.mask.sample(sample)))
 	}
 
 	if len(quoted) == 0 {
@@ -132,7 +133,7 @@ func (l *layout) countValues(index int) string {
 
 	var values []string
 	for i, sample := range p.samples {
-		values = append(values, fmt.Sprintf("%s (%d)", Excerpt(sample), p.counts[i]))
+		values = append(values, fmt.Sprintf("%s (%d)", Excerpt(p.mask.sample(sample)), p.counts[i]))
 	}
 	if p.filled < l.rows {
 		values = append(values, fmt.Sprintf("empty (%d)", l.rows-p.filled))

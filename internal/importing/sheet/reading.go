@@ -90,6 +90,7 @@ func (f *File) Read(options Options) (*Reading, error) {
 		}
 		r.layouts, r.Problems = append(r.layouts, l), append(r.Problems, l.problems...)
 	}
+	r.askAboutSheets()
 	if err := r.checkYearColumns(); err != nil {
 		return nil, err
 	}

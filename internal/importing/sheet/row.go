@@ -86,6 +86,10 @@ func (r *Reading) parse(record *record, row *Row, withContact bool) {
 		p.row.Command.Op = dems.BookEvent
 	}
 
+	if record.Hidden && r.options.hiddenRows == skipHidden {
+		row.Cancelled, row.Unchosen = true, true
+		return
+	}
 	if problem := cmp.Or(p.checkShift(), p.checkOperation()); problem != nil {
 		problem.Location, p.row.Problems = p.row.Location, []*Problem{problem}
 		return

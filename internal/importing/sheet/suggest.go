@@ -338,7 +338,7 @@ func (l *layout) listValues(indexes []int, hidesNames bool) string {
 
 	var values []string
 	for _, i := range indexes[:min(len(indexes), listed)] {
-		sample := l.profiles[i].samples[0]
+		sample := l.profiles[i].mask.sample(l.profiles[i].samples[0])
 		if hidesNames && l.hasBookings() { // any column of a guest list may have names
 			sample = Initials(sample)
 		}

@@ -99,7 +99,7 @@ func (r *tableReader) add(row line) error {
 
 	added := &record{
 		Table: len(r.file.tables) - 1, Number: row.number, Cells: make([]string, len(row.cells)),
-		Problem: cmp.Or(row.problem, checkTotals(row)),
+		Problem: cmp.Or(row.problem, checkTotals(row)), Hidden: row.hidden,
 	}
 	isRow := added.Problem == nil
 	if isRow {

@@ -58,7 +58,7 @@ func (r *sheetReader) next() (line, error) {
 		return line{}, damaged(err)
 	}
 
-	row := line{number: r.parser.number, cells: make([]cell, r.parser.width())}
+	row := line{number: r.parser.number, cells: make([]cell, r.parser.width()), hidden: r.parser.isHidden}
 	for _, stored := range r.parser.cells {
 		text, err := stored.text, error(nil)
 		switch {

@@ -133,8 +133,7 @@ func TestCellsOfOtherKinds(t *testing.T) {
 	table(3, 9).expect("rows out of order", "error: damaged", `<row r="4"`, `<row r="2"`)
 	table(3, 9).expect("deep", "error: nested too deeply", "<v>9</v>", strings.Repeat("<a>", maxDepth))
 	table(3, 9).expect("wide", "error: too many cells", "</sheetData>", wideRows(maxSheetCells/16384+1)+"</sheetData>")
-	table(3, 9).expect("hidden", id+"|3|9\nnote: sheet \"Sheet1\" has hidden rows; they are read, too",
-		`<row r="4"`, `<row hidden="1" r="4"`)
+	table(3, 9).expect("hidden", "error: --hidden-rows", `<row r="4"`, `<row hidden="1" r="4"`)
 }
 
 func TestNumbersAsExcelStoresThem(t *testing.T) {

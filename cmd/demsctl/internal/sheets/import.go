@@ -137,6 +137,9 @@ when uncompressed.`,
 	flags.String(importer.FlagAccounts, "",
 		"what to do with a new row that has the name and address of an account: use (book it for the account) or "+
 			"ignore (do not look for accounts, or warn of them)")
+	flags.String(importer.FlagDuplicates, "",
+		"what to do with a row that has the guest and ticket type of an earlier row: skip (count it once) or add (book its seats)")
+	flags.String(sheet.FlagHiddenRows, "", "what to do with the rows that a workbook hides: skip or read")
 	addEncodingFlag(flags)
 	flags.String(importer.FlagCancelled, "",
 		"what to do with a booking or an event whose row is now cancelled: cancel (it in DEMS, too) or keep")
@@ -183,6 +186,8 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 	j.meter = newMeter(p)
 	defer j.meter.clear()
 
+	options.Today = time.Now()
+	options.HidesNames = !p.ShowsNames(p.Stdout) || !p.ShowsNames(p.Stderr) // the notes can go to both
 	j.file, err = openTable(p, ctx, j.path, j.sheet, &options.Options, j.meter)
 	if err != nil {
 		if unknown, asks := errors.AsType[*sheet.EncodingError](err); asks && p.Output == "json" {
@@ -205,7 +210,6 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 		return err
 	}
 
-	options.HidesNames = !p.ShowsNames(p.Stdout) || !p.ShowsNames(p.Stderr) // the notes can go to both
 	confirmsPast := !j.dryRun && !j.yes && !options.MovesToPast && cli.IsTerminal(p.Stdin)
 	options.MovesToPast = options.MovesToPast || j.yes || confirmsPast
 	if err := j.prepare(ctx, options); err != nil {
@@ -308,7 +312,6 @@ func sourceName(path string) string {
 func (j *importJob) prepare(ctx context.Context, options importer.Options) (err error) {
 	options.DryRun = j.dryRun
 	options.KeepCauses = j.rejects != ""
-	options.Today = time.Now()
 	if err := j.cluster.describe(ctx, &options.Options); err != nil {
 		return err
 	}

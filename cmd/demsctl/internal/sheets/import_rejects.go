@@ -36,7 +36,7 @@ func (j *importJob) checkRejects() error {
 		err = errors.New("that is the file being imported; specify a different one")
 	case err == nil:
 		var file *os.File
-		if file, err = os.OpenFile(j.rejects, os.O_WRONLY|os.O_CREATE, 0o666); err == nil {
+		if file, err = openPrivate(j.rejects, 0); err == nil {
 			err = file.Close()
 		}
 		if err == nil && target == nil {
@@ -50,6 +50,24 @@ func (j *importJob) checkRejects() error {
 	return nil
 }
 
+// openPrivate opens or creates the file at path for writing, with the additional flags of os.OpenFile. Only its owner can
+// read it afterwards, because rejected rows have all their columns. A device such as /dev/null keeps its mode.
+func openPrivate(path string, flags int) (*os.File, error) {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|flags, 0o600)
+	if err != nil {
+		return nil, err
+	}
+
+	info, err := file.Stat()
+	if err == nil && info.Mode().IsRegular() && info.Mode().Perm() != 0o600 {
+		err = file.Chmod(0o600)
+	}
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}
+
 // writeRejects writes the invalid and rejected rows to the --rejects file. If there are none, it still writes the
 // header, so that the file doesn't keep the rows of an earlier run.
 func (j *importJob) writeRejects(stdout io.Writer) error {
@@ -60,7 +78,7 @@ func (j *importJob) writeRejects(stdout io.Writer) error {
 		return j.file.WriteRejects(stdout, sheet.CSV, j.plan.Causes)
 	}
 
-	file, err := os.Create(j.rejects)
+	file, err := openPrivate(j.rejects, os.O_TRUNC)
 	if err == nil {
 		err = cmp.Or(j.file.WriteRejects(file, rejectsFormat(j.rejects), j.plan.Causes), file.Close())
 	}

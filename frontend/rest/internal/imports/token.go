@@ -43,7 +43,7 @@ func newNonce() string { return rand.Text()[:26] }
 // laterParameters are included in the digest only if they are present. Every new parameter belongs here: during a rolling
 // upgrade, a preview and its import can reach front ends of different versions, which must compute the same digest.
 var laterParameters = []string{
-	sheet.FlagEncoding,
+	sheet.FlagEncoding, sheet.FlagHiddenRows, importer.FlagDuplicates,
 	sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest, sheet.FlagZones, sheet.FlagTwoYears, importer.FlagOverLimit,
 	sheet.FlagContacts, importer.FlagContactChanges, importer.FlagAccounts, importer.FlagCancelled, importer.FlagRebook,
 	sheet.FlagDoubtful,
