@@ -92,6 +92,7 @@ func gatedCalls(ctx context.Context, c *Core) map[string]func() error {
 		"DoorList":      func() error { _, _, err := c.DoorList(ctx, testEvent(1)); return err },
 		"Contacts":      func() error { _, _, err := c.Contacts(ctx, cluster.ContactSearch{}); return err },
 		"Outbox":        func() error { return errorOf(c.Outbox(ctx, cluster.OutboxSearch{})) },
+		"Guests":        func() error { return errorOf(c.Guests(ctx, cluster.GuestSearch{})) },
 		"Changes":       func() error { return errorOf(c.Changes(ctx, ChangesQuery{Limit: 1})) },
 		"Export":        func() error { return c.Export(ctx, toronto, nil) },
 		"CityLog":       func() error { return errorOf(c.CityLog(ctx, toronto, 0)) },
