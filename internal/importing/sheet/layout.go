@@ -23,7 +23,7 @@ type layout struct {
 	statuses   []statusColumn
 	gates      []gate // of a table of events, as are the next two
 	prices     []priceColumn
-	remarks    []int // see findRemarks
+	isRemark   []bool // see findRemarks
 	bookings   bool
 	placeParts []int // the columns that --column maps to place, in the order of those flags
 	// insteadOfNames is the advice for a column of customers that has names or email addresses, or nil.
@@ -119,7 +119,7 @@ func newLayout(t *table, options *Options) *layout {
 		l.warnOfIgnoredAnswers()
 	} else {
 		l.eventsHavePeople = l.hasPeople(l.findGuestClues())
-		l.remarks = l.findRemarks(options)
+		l.isRemark = l.findRemarks(options)
 		l.askWhetherGuests()
 	}
 

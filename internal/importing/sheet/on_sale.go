@@ -2,7 +2,6 @@ package sheet
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 	"unicode"
 )
@@ -24,8 +23,9 @@ var (
 
 // gate is a column that says yes or no to an event's sale, such as Published or Draft. A table may have several.
 type gate struct {
-	index  int
-	yes    verdict // unwanted or undecided if yes may keep the event from going on sale, and else wanted
+	index int
+	// These say what each kind of cell means for the event.
+	yes    verdict
 	no     verdict
 	empty  verdict
 	phrase verdict // any other text, such as a date
@@ -178,20 +178,19 @@ func (p *rowParser) isMarked() bool {
 
 	for i, text := range p.record.Cells {
 		text = text[:min(len(text), noticeBytes)]
-		if (i >= len(p.meanings) || slices.Contains(p.remarks, i)) && hasMarkerStem(text) && isNotice.MatchString(text) {
+		if (i >= len(p.isRemark) || p.isRemark[i]) && hasMarkerStem(text) && isNotice.MatchString(text) {
 			return p.doubt(i)
 		}
 	}
 	return false
 }
 
-// findRemarks returns the columns of a table of events in which people note that an event is off.
-func (l *layout) findRemarks(options *Options) (indexes []int) {
-	for i := range l.meanings {
+// findRemarks reports for each column of a table of events whether people may note in it that an event is off.
+func (l *layout) findRemarks(options *Options) []bool {
+	isRemark := make([]bool, len(l.meanings))
+	for i := range isRemark {
 		isProse := i == l.index[colDescription] || i == l.index[colVenue] || i == l.index[colEventType]
-		if isProse || !l.isRead(i) && !options.Columns.ignoresOthers() {
-			indexes = append(indexes, i)
-		}
+		isRemark[i] = isProse || !l.isRead(i) && !options.Columns.ignoresOthers()
 	}
-	return indexes
+	return isRemark
 }

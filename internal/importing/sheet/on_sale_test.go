@@ -53,7 +53,7 @@ func show(headings, cells string) string {
 
 func TestPricedEventsRequirePayment(t *testing.T) {
 	for want, cells := range map[string][]string{
-		"paid":                        {"£35", "35", "12,50 €", "1", "10-15", "de 10 à 15", "CHF 20.-", "15EUR", "£0-£10", "Adults £6, under 5s free", "oui", "Payant"},
+		"paid":                        {"£35", "35", "1.25E+01", "12,50 €", "1", "10-15", "de 10 à 15", "CHF 20.-", "15EUR", "£0-£10", "Adults £6, under 5s free", "oui", "Payant"},
 		"free":                        {"", "0", "0,00 €", "£0", "Free", "GRATUIT", "Entrée libre", "Donation", "Pay what you feel", "non", "N/A"},
 		"?Price=paid or Price=ignore": {"Varies", "TBA", "Free for members", "Free (or £5)", "Gratuit sauf le soir", "voir le site"},
 	} {
@@ -172,6 +172,7 @@ func TestCountsAndTimesKeepTheirValues(t *testing.T) {
 
 	expectMeanings(t, []example{
 		{"customer,Nombre\n1,3 pers.\n2,deux\n3,0\n4,2 adultes + 1 enfant", event, "TORC:1 3; TORC:2 2; ?; ?"},
+		{"```csv\ncustomer,Nombre\n1,2\n```", event, "TORC:1 2"},
 		{"customer,Nombre\n1,0", event, "?"},
 		{"customer,event,Qty\n1,a,2 (one child)", "", "?"},
 		{"customer,Date d'annulation\n1,2031-01-02", event, "header?"},

@@ -26,7 +26,7 @@ const currency = `(?:\p{Sc}|\b(?:eur|euros?|gbp|usd|cad|chf|pounds?|dollars?|fra
 // These match values in lower case.
 var (
 	money      = regexp.MustCompile(currency + `\p{Zs}?\d|\d\p{Zs}?(?:` + currency + `|eur|chf|cad|usd|gbp)`)
-	bareAmount = regexp.MustCompile(`^(?:[\d\p{P}\p{Zs}]|from|to|de|à|dès|ou|or)*$`)
+	bareAmount = regexp.MustCompile(`^(?:[\d\p{P}\p{Zs}]|e\+|from|to|de|à|dès|ou|or)*$`)
 	saysFree   = regexp.MustCompile(`^(?:(?:entr[ée]e|acc[èe]s|prix|participation|entry|admission) )?(?:free|gratuite?|gratis|libre)\b|` +
 		`^(?:unpaid|no charge|donations?|dons?|pay what you|pwy[cfw]|payf|au chapeau|contribution volontaire)\b`)
 	// limitsFree matches what may follow "free" if some guests pay.

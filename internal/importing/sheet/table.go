@@ -93,7 +93,8 @@ func (f *File) headerAmong(rows []line, foreign bool) (int, error) {
 }
 
 func (r *tableReader) add(row line) error {
-	if repeats(r.folded, r.meanings, row) {
+	endsMarkdown := len(row.cells) == 1 && row.cells[0].text == "```" // it would become a guest
+	if endsMarkdown || repeats(r.folded, r.meanings, row) {
 		return nil
 	}
 

@@ -70,9 +70,9 @@ With --contacts, the guests' names and email addresses are stored too, so that y
 by name. If mail is on, they get their tickets by email. A row that would change a stored contact, or
 add an address to an ID with other bookings, needs --contact-changes.
 
-On standard error, the command shows which column it reads as which field, and warns if it is unclear
-which column has the names or the addresses. To choose, pass --column HEADING=guestName or
---column HEADING=email.
+On standard error, the command shows which column it reads as which field. If several
+columns may have the names or the addresses, it asks. To choose, pass --column HEADING=guestName
+or --column HEADING=email.
 
 The command warns of new rows that have the name and address of an account, such as that of a guest
 who has signed in by email. Pass --accounts use to book them for those accounts.
