@@ -80,7 +80,8 @@ func (l *layout) inBookings(index int) heading {
 	case isOpen && l.says(index, likeCompanions), isOpen && name == "guests" && l.headed("rsvpedon") >= 0: // Meetup
 		h = heading{column: colCompanions, standing: usual}
 	case isOpen && h.column == colIgnored && l.says(index, likeQuantity),
-		isOpen && l.says(index, likeNumber) && (l.profiles[index].mostly(isCount) || slices.ContainsFunc(l.profiles[index].samples, beginsWithCount)):
+		isOpen && l.says(index, likeNumber) &&
+			(l.profiles[index].mostly(isCount) || slices.ContainsFunc(l.profiles[index].samples, beginsWithCount)):
 		h = heading{column: colSeats, standing: usual}
 	case isOpen && h.column != colCustomer && l.people[index].part != noPart,
 		describesEvent, h.column == colCapacity, h.column == colDuration,
@@ -434,7 +435,8 @@ func (l *layout) refuseStrayNames(index int, options *Options) {
 	if options.Contacts { // following that advice would store nameless guests
 		fix = nil
 	}
-	l.ask(append(l.contactAnswers(meaningName, [][]int{{index}}), *ignoring), "no heading says which column has the guests' names, but the column %s seems to: pass "+
+	answers := append(l.contactAnswers(meaningName, [][]int{{index}}), *ignoring)
+	l.ask(answers, "no heading says which column has the guests' names, but the column %s seems to: pass "+
 		"--column '%s=%s', or else %s", Excerpt(l.heading(index)), l.key(index), meaningName, ignoring).Fix = fix
 }
 

@@ -131,7 +131,8 @@ var usualNames = [columnCount]string{
 		`beginnt um, uhrzeit, beginn, startzeit, zeit, anfang, von, hora de inicio, hora inicio, hora, horario, ` +
 		`inicio, comienzo, ora inizio, ora di inizio, ora, orario, inizio, begintijd, starttijd, aanvang, tijd`,
 	colEndTime: `event end time, event end, session end, end date & time, end date and time, end date time, ` +
-		`end, end (time), ends at, end at, ends, dtend, time end, finish time, finish, until, to, till, through, au, jusqu'au, jusqu’au, jusqu'à, jusqu’à, ` +
+		`end, end (time), ends at, end at, ends, dtend, time end, finish time, finish, until, to, till, through, au, ` +
+		`jusqu'au, jusqu’au, jusqu'à, jusqu’à, ` +
 		`heure de fin, heure fin, fin, endet um, ende, endzeit, bis, hora de fin, hora fin, finalización, ` +
 		`ora fine, ora di fine, fine, eindtijd, einde`,
 	colDate: `event date, event start date, start (date), date start, begin date, date time, date/time, ` +

@@ -46,8 +46,9 @@ func SpellCapacity(seats uint32, follows bool) string {
 func ParseCapacity(text string) (uint32, error) { return parseCount(text, 1, dems.MaxCapacity, false) }
 
 var (
-	countWithUnit = regexp.MustCompile(`(?i)^(.+?)\p{Zs}*(?:p|pers|personnes?|personne\(s\)|persons?|people|ppl|pax|pl|places?|seats?|tickets?|billets?)\.?$`)
-	numberWords   = [...][]string{
+	countWithUnit = regexp.MustCompile(`(?i)^(.+?)\p{Zs}*(?:p|pers|personnes?|personne\(s\)|persons?|people|ppl|pax|pl|` +
+		`places?|seats?|tickets?|billets?)\.?$`)
+	numberWords = [...][]string{
 		strings.Fields("zero one two three four five six seven eight nine ten"),
 		strings.Fields("zéro un deux trois quatre cinq six sept huit neuf dix"),
 		{"aucun", "une"},

@@ -15,7 +15,8 @@ var (
 	likeHidden = regexp.MustCompile(`^(?:is|est)?(?:draft|brouillon|hidden|hide|masquee?|cachee?|unpublished|nonpubliee?|inactive|` +
 		`inactif|cancell?ed|annulee?|annulation|deleted|supprimee?)(?:\(e\))?$`)
 	// These are like the previous two, but may mean something else.
-	mayBeShown = regexp.MustCompile(`^(?:is|est)?(?:publi(?:c|que)|(?:mise?)?enligne|live|listed|confirmed|confirmee?|approved|approuvee?|validee?|` +
+	mayBeShown = regexp.MustCompile(`^(?:is|est)?(?:publi(?:c|que)|(?:mise?)?enligne|live|listed|confirmed|confirmee?|` +
+		`approved|approuvee?|validee?|` +
 		`bookable|reservable|affichee?r?|display|showon(?:web)?site)(?:\(e\))?$`)
 	mayBeHidden = regexp.MustCompile(`^(?:is|est)?(?:private|privee?|unlisted|inviteonly|invitationonly|surinvitation|internal|interne|` +
 		`archived|archivee?|postponed|reportee?|tentative|provisional|provisoire)(?:event)?(?:\(e\))?$`)
@@ -118,7 +119,8 @@ const (
 
 var (
 	// markedTitle matches a title with a marker that punctuation or capitals set apart. One of its groups has the rest.
-	markedTitle = regexp.MustCompile(`(?s)^` + markerEdge + `*(?i:` + marker + `)(?:\p{Zs}*[*!:|/–—)\]]|\p{Zs}+-|-\p{Zs})[\s\p{Zs}*!:|/–—-]*(\S.*)$|` +
+	markedTitle = regexp.MustCompile(`(?s)^` + markerEdge + `*(?i:` + marker + `)(?:\p{Zs}*[*!:|/–—)\]]|\p{Zs}+-|` +
+		`-\p{Zs})[\s\p{Zs}*!:|/–—-]*(\S.*)$|` +
 		`^(.*?\S)[\s\p{Zs}]*(?:[*:|/–—(\[]|\p{Zs}-)` + markerEdge + `*(?i:` + marker + `)` + markerEdge + `*$|` +
 		`^(?:CANCELL?ED|ANNUL[ÉE]E?) (.*\p{Ll}.*)$|^(.*\p{Ll}.*) (?:CANCELL?ED|ANNUL[ÉE]E?)$`)
 	// mayBeMarked matches other texts that may be such a marker. "Private Lives" and "Draft beers" are none.
@@ -126,7 +128,8 @@ var (
 		`(?i:^\PL*` + marker + `\PL*$|[(\[]` + marker + `|` + markerNoun + ` privée?|private (?:event|hire|party|function))|` +
 		`^(?:DRAFT|BROUILLON|PRIVATE|PRIVÉ|REPORTE) .*\p{Ll}`)
 	// isNotice matches a remark that begins with a marker.
-	isNotice = regexp.MustCompile(`(?i)^\PL*(?:(?:this |cet? |cette )?` + markerNoun + ` (?:is |has been |est )?)?(?:` + offWords + `)(?:\PL|$)|` +
+	isNotice = regexp.MustCompile(`(?i)^\PL*(?:(?:this |cet? |cette )?` + markerNoun + ` (?:is |has been |` +
+		`est )?)?(?:` + offWords + `)(?:\PL|$)|` +
 		`(?i)^\PL*` + marker + `\p{Zs}*(?:[*!:–—)\]-]|$)`)
 )
 

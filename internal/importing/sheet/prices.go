@@ -9,16 +9,20 @@ import (
 // These match folded headings of a table of events.
 var (
 	// likeMoney matches any heading about money, and likePrice those that can only mean what a guest pays.
-	likeMoney = regexp.MustCompile(`pric(?:e|ing)|prix|tarif|costs?(?:$|[(/]|per|in)|^cout|(?:^|[^f])fees?(?:$|[(/]|per|in)|^frais|admission|` +
+	likeMoney = regexp.MustCompile(`pric(?:e|ing)|prix|tarif|costs?(?:$|[(/]|per|in)|^cout|(?:^|[^f])fees?(?:$|[(/]|per|` +
+		`in)|^frais|admission|` +
 		`^(?:droitd.?)?entree|^entry$|payant|payment|paiement|^paye|paid|charge(?:s|able)?$|^paf$|amount|montant|` +
 		`^participation|contribution|^rates?$|preis|eintritt|precio|prezzo|prijs`)
 	likePrice = regexp.MustCompile(`^(?:is|event|evenement|tickets?|entry|entrance|admission|registration|cover|door|advance|adults?|` +
 		`child|students?|concessions?|members?|full|reduced|standard|min|max|from|plein|demi)*` +
-		`(?:prices?|pricing|prix|tarifs?|costs?|couts?|fees?|admission|entry|entree|payante?|paid|charge|paf|preis|eintritt|precio|prezzo|prijs)` +
+		`(?:prices?|pricing|prix|tarifs?|costs?|couts?|fees?|admission|entry|entree|payante?|paid|charge|paf|preis|eintritt|` +
+		`precio|prezzo|prijs)` +
 		`(?:event|range|from|min|max|ttc|plein|normal|reduit|unitaire|adultes?|enfants?|etudiants?|adherents?|` +
-		`per(?:person|ticket|seat)|par(?:personne|billet|place)|dubillet|desbillets|delaplace|desplaces|d.?entree|in|en|eur|euros|gbp|usd|cad|chf|\p{Sc}|\(.*\))*$`)
+		`per(?:person|ticket|seat)|par(?:personne|billet|place)|dubillet|desbillets|delaplace|desplaces|d.?entree|in|en|eur|` +
+		`euros|gbp|usd|cad|chf|\p{Sc}|\(.*\))*$`)
 	// likeFree matches the headings under which yes means that guests do not pay.
-	likeFree = regexp.MustCompile(`^(?:is|entree|acces|evenement)?(?:free|gratuite?|gratis|libre)(?:event|entry|admission|ofcharge|toattend)?$`)
+	likeFree = regexp.MustCompile(`^(?:is|entree|acces|evenement)?(?:free|gratuite?|gratis|libre)(?:event|entry|` +
+		`admission|ofcharge|toattend)?$`)
 )
 
 const currency = `(?:\p{Sc}|\b(?:eur|euros?|gbp|usd|cad|chf|pounds?|dollars?|francs?)\b)`

@@ -25,14 +25,16 @@ var statusWords = func() map[string]verdict {
 		wanted: `yes y true 1 x ✓ ✔ oui ja si confirmed confirm booked attending attended attend checked checkedin going ` +
 			`coming registered paid complete completed ok okay valid active accepted accept accepts approved published ` +
 			`publish public available fewleft sellingfast publie publiee enligne envente ouvert ouverte disponible actif ` +
-			`maintenu maintenue programme programmee planifie planifiee live scheduled eventscheduled onsale soldout open closed full placed present yesillbethere notcancelled notcanceled ` +
+			`maintenu maintenue programme programmee planifie planifiee live scheduled eventscheduled onsale soldout open ` +
+			`closed full placed present yesillbethere notcancelled notcanceled ` +
 			`paye payee confirme confirmee inscrit inscrite complet valide presente accepte acceptee viens viendrai ` +
 			`participe participerai jeseraila jyserai bestatigt gebucht bezahlt angemeldet ` +
 			`zugesagt ausverkauft pagado pagada confirmado confirmada confermato confermata pagato bevestigd betaald`,
 		unwanted: `no n false 0 non nein nee cancelled canceled cancel cancellation eventcancelled eventpostponed ` +
 			`refunded declined decline declines regrets rejected withdrawn deleted removed void voided expired ` +
 			`postponed calledoff inactive unpublished draft notattending notgoing notcoming sorrycantmakeit ` +
-			`notpublished brouillon nonpublie nonpubliee depublie depubliee inactif supprime supprimee annule annulee annules annulation reporte reportee rembourse remboursee refuse refusee declinee ` +
+			`notpublished brouillon nonpublie nonpubliee depublie depubliee inactif supprime supprimee annule annulee annules ` +
+			`annulation reporte reportee rembourse remboursee refuse refusee declinee ` +
 			`jenevienspas jeneviendraipas jeneseraipasla jeneseraipaspresent jeneseraipaspresente abgesagt absage ` +
 			`storniert storno stornierung entfallt falltaus ausgefallen verschoben abgelaufen cancelado cancelada ` +
 			`anulado anulada suspendido suspendida aplazado aplazada annullato annullata rinviato rinviata ` +
