@@ -7,7 +7,7 @@ import (
 
 // GuestRecord is what an event remembers of its guests, so that a guest list can be imported again.
 type GuestRecord struct {
-	Left   []GuestKey  `json:"left"`   // the fingerprints of the customers who have given up their seats
+	Left   []GuestKey  `json:"left"`   // the fingerprints of the customers and the orders that have given up their seats
 	Erased []GuestKey  `json:"erased"` // those of the customers whose contacts were erased while they had seats
 	Links  []GuestLink `json:"links"`  // only those that managers of the reader's city have stored
 	// Inherited is set if the event may have bookings or cancellations from before feature level 11.

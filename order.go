@@ -1,6 +1,8 @@
 package dems
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
@@ -79,6 +81,12 @@ type OrderItem struct {
 type OrderKey struct {
 	Customer UserID `json:"customerID"`
 	ID       string `json:"orderID"`
+}
+
+// Fingerprint is like UserID.Fingerprint, for an order that has given up its seats at an event.
+func (k OrderKey) Fingerprint() uint64 {
+	digest := sha256.Sum256([]byte(k.Customer.String() + "\n" + k.ID))
+	return binary.BigEndian.Uint64(digest[:])
 }
 
 func (k *OrderKey) valid() bool {

@@ -35,10 +35,10 @@ type ImportContact struct {
 	Conflict      string `json:"conflict"` // why it needs confirmation: differs, other_bookings, similar_guest, or ""
 }
 
-// ImportAccounts counts the guests in a file who have the name and address of an account.
+// ImportAccounts counts the guests in a file who match an account.
 type ImportAccounts struct {
 	Used    int `json:"used"`    // their rows are for the account
-	Offered int `json:"offered"` // their rows would be, if Spreadsheet.Accounts were "use"
+	Offered int `json:"offered"` // their rows would be, if Spreadsheet.Similar were "update"
 }
 
 type foundAccounts struct {

@@ -119,13 +119,23 @@ func (m *Machine) ensureGuestSecret() {
 	m.common.add(m.guestRecords.secretHash())
 }
 
-// noteIfLeft marks the owner of g, whose tickets have just been removed, if she has no other ticket of the event.
+// noteIfLeft marks the customer of g, whose tickets have just been removed, if she has no other ticket of the event. It
+// does the same for the order of g.
 func (m *Machine) noteIfLeft(g *seatGroup) {
 	if !feature.Has(m.Level(), feature.GuestRecords) {
 		return
 	}
-	if c := m.customers.at(m.customerOf(g.seat)); !c.hasBooked(g.event) {
+
+	c := m.customers.at(m.customerOf(g.seat))
+	kept := c.bookedGroups(g.event)
+	if len(kept) == 0 {
 		m.markGuest(g.event, guestMark{kind: cluster.GuestLeft, key: dems.GuestKey(c.id.Fingerprint())})
+	}
+
+	isOfOrder := func(other seatGroup) bool { return other.inOrder && other.owner == g.owner }
+	if g.inOrder && !slices.ContainsFunc(kept, isOfOrder) {
+		key := dems.OrderKey{Customer: c.id, ID: m.orderOf(g.seat).id}
+		m.markGuest(g.event, guestMark{kind: cluster.GuestLeft, key: dems.GuestKey(key.Fingerprint())})
 	}
 }
 

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"reflect"
 	"slices"
 	"testing"
@@ -68,6 +69,7 @@ func TestEventRemembersWhoHasLeft(t *testing.T) {
 	for name, test := range map[string]struct {
 		commands func(s scenario) []dems.Command
 		left     string
+		order    bool // bob's order o1 has left
 	}{
 		"cancellation": {left: "ann", commands: func(s scenario) []dems.Command {
 			return []dems.Command{s.seats(dems.CancelEvent, "ann", "pan")}
@@ -76,16 +78,19 @@ func TestEventRemembersWhoHasLeft(t *testing.T) {
 		"last ticket": {left: "ann", commands: func(s scenario) []dems.Command {
 			return []dems.Command{s.ticket(dems.CancelTicket, testManager, 1), s.ticket(dems.CancelTicket, testManager, 2)}
 		}},
-		"cancelled order": {left: "bob", commands: func(s scenario) []dems.Command {
+		"cancelled order": {left: "bob", order: true, commands: func(s scenario) []dems.Command {
 			return []dems.Command{s.bookOrder("bob/o1", "pan*1"), s.orderCommand(dems.CancelOrder, "bob/o1")}
 		}},
-		"changed order": {left: "bob", commands: func(s scenario) []dems.Command {
+		"changed order": {left: "bob", order: true, commands: func(s scenario) []dems.Command {
 			return []dems.Command{s.bookOrder("bob/o1", "pan*1 lear*1"), s.bookOrder("bob/o1", "lear*1")}
 		}},
 		"transfer": {left: "bob", commands: func(s scenario) []dems.Command {
 			transfer := s.ticket(dems.ReplaceTicket, testManager, 3)
 			transfer.Customer = s.user("cat")
 			return []dems.Command{s.seats(dems.BookEvent, "bob", "pan*1"), transfer}
+		}},
+		"one of two orders": {order: true, commands: func(s scenario) []dems.Command {
+			return []dems.Command{s.bookOrder("bob/o1", "pan*1"), s.bookOrder("bob/o2", "pan*1"), s.orderCommand(dems.CancelOrder, "bob/o1")}
 		}},
 		"one of two tickets": {commands: func(s scenario) []dems.Command {
 			return []dems.Command{s.ticket(dems.CancelTicket, testManager, 1)}
@@ -103,11 +108,16 @@ func TestEventRemembersWhoHasLeft(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := guestScenario(t)
 			s.ok(test.commands(s)...)
-			if test.left == "" {
-				s.wantMarks("pan")
-			} else {
-				s.wantMarks("pan", s.mark(cluster.GuestLeft, test.left))
+
+			var want []cluster.GuestMark
+			if test.left != "" {
+				want = append(want, s.mark(cluster.GuestLeft, test.left))
 			}
+			if order := (dems.OrderKey{Customer: s.user("bob"), ID: "o1"}); test.order {
+				want = append(want, cluster.GuestMark{Kind: cluster.GuestLeft, Key: dems.GuestKey(order.Fingerprint())})
+			}
+			slices.SortFunc(want, func(a, b cluster.GuestMark) int { return cmp.Compare(a.Key, b.Key) })
+			s.wantMarks("pan", want...)
 			s.wantMarks("lear")
 		})
 	}

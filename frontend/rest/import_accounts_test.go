@@ -18,19 +18,16 @@ func newSiteWithAccount(t *testing.T, id string) site {
 	return s
 }
 
-func TestImportUsesAnAccountOnRequest(t *testing.T) {
+func TestImportUsesAnAccountByDefault(t *testing.T) {
 	const options = toHamlet + "&contacts=true"
 	s := newSiteWithAccount(t, "MTLC:zoe")
-	s.expect(200, previewImport+options, zoesList, `"accounts":{"used":0,"offered":1}`, `"customerID":"TORC:7"`)
+	s.expect(200, previewImport+options+"&accounts=ignore", zoesList, lacks(`"accounts":`), `"customerID":"TORC:guest-`)
 
-	confirm := s.requestAfterPreview(options+"&accounts=use", zoesList, `"accounts":{"used":1,"offered":0}`, `"customerID":"MTLC:zoe"`)
-	s.expect(412, strings.Replace(confirm, "&accounts=use", "", 1), zoesList)
+	confirm := s.requestAfterPreview(options, zoesList, `"accounts":{"used":1,"offered":0}`, `"customerID":"MTLC:zoe"`)
+	s.expect(412, confirm+"&accounts=ignore", zoesList)
 	s.expect(200, confirm, zoesList, `"booked":1`)
 	s.expect(200, confirm, zoesList, `"booked":0`, `"unchanged":1`)
-	s.expect(200, previewImport+options, zoesList, `"offered":1`, "second seat")
-
 	s.expect(200, "GET /v1/customers/MTLC:zoe/contact", "", strings.Trim(zoesAccount, "{}"))
-	s.expect(404, "GET /v1/customers/TORC:7/contact", "")
 }
 
 func TestConfirmationCoversOnlyThePreviewedAccounts(t *testing.T) {
@@ -47,8 +44,9 @@ func TestOnlyTheSameOrderIsRecognised(t *testing.T) {
 	s.expect(200, previewImport+toHamlet+"&accounts=use", order, `"booked":0`, `"unchanged":1`)
 
 	another := strings.Replace(order, "7001", "7002", 1)
-	s.expect(200, previewImport+toHamlet, another, `"offered":1`, `"customerID":"TORC:7002"`)
-	s.expect(200, previewImport+toHamlet+"&accounts=use", another, `"used":1`, "already have seats")
+	s.expect(200, previewImport+toHamlet, another, lacks(`"plan"`), `"offered":1`, `"id":"similar"`)
+	s.expect(200, previewImport+toHamlet+"&similar=update", another, `"used":1`, `"unchanged":1`)
+	s.expect(200, previewImport+toHamlet+"&similar=add", another, `"booked":1`, `"customerID":"TORC:guest-`)
 }
 
 func TestAccountGetsOnePartyWithTicketTypes(t *testing.T) {

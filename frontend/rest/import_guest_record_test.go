@@ -37,13 +37,18 @@ func (s site) galasRecord() (record dems.GuestRecord) {
 	return record
 }
 
-// expectLeft checks who has left the gala.
+// expectLeft checks who has left the gala. A name such as eve/o1 stands for an order.
 func (s site) expectLeft(names ...string) {
 	s.t.Helper()
 	var want []dems.GuestKey
 	for _, name := range names {
+		name, orderID, isOrder := strings.Cut(name, "/")
 		customer, _ := dems.ParseUserID("TORC:" + name)
-		want = append(want, dems.GuestKey(customer.Fingerprint()))
+		if isOrder {
+			want = append(want, dems.GuestKey(dems.OrderKey{Customer: customer, ID: orderID}.Fingerprint()))
+		} else {
+			want = append(want, dems.GuestKey(customer.Fingerprint()))
+		}
 	}
 	if got := s.galasRecord().Left; !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		s.t.Errorf("%x have left, want %x for %q", got, want, names)
@@ -91,11 +96,11 @@ func TestGuestRecordHasTheSameCancellationsAtBothLevels(t *testing.T) {
 				orderOf("keeps", 0, "gala", "ball"), orderOf("keeps", 0, "gala"),
 				orderOf("hesitates", 60, "gala", "ball"), orderOf("hesitates", 0, "ball"),
 				orderOf("releases", 60, "gala"), `{"op":"cancelOrder","customerID":"TORC:releases","orderID":"o1"}`)
-			s.expectLeft("ann", "bob", "cat", "dan", "eve", "fay")
+			s.expectLeft("ann", "bob", "cat", "dan", "eve", "eve/o1", "fay", "fay/o1")
 
 			s.raiseForGuestRecords()
 			s.expectSuccess(atGala("cancelEvent", "stays"))
-			s.expectLeft("ann", "bob", "cat", "dan", "eve", "fay", "stays")
+			s.expectLeft("ann", "bob", "cat", "dan", "eve", "eve/o1", "fay", "fay/o1", "stays")
 			s.expect(200, getGuestRecord, ofGala, fmt.Sprintf(`"inherited":%t`, !isRaised))
 		})
 	}

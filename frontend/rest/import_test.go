@@ -63,7 +63,7 @@ func TestGuestListIsPreviewedAsItIsImported(t *testing.T) {
 	s.expect(200, previewImport, guests, lacks(`"plan"`), `"name":"set","value":"event=TYPE/ID"`)
 	// "trial" is a dry run with the advised options, and "arriving" counts the rows that it would import: only member 17.
 	s.expect(200, previewImport+event, guests, lacks(`"plan"`), `"name":"only","value":"RSVP=Yes"`, `"trial":{"arriving":1,`,
-		`"first":"row 2 is 2 seats for TORC:17, at seminar/TOR:gala"`)
+		`"first":"row 2 is 2 seats for TORC:guest-`)
 
 	// Member 17 gets two of the three seats, and the option "only" skips 18. Member 19 exceeds the limit per customer,
 	// and too few seats are left for 20.

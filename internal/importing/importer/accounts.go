@@ -16,15 +16,16 @@ import (
 
 // AccountCounts counts the guests whose rows match an account.
 type AccountCounts struct {
-	Used int `json:"used"` // their rows are for the account
+	Used    int `json:"used"`    // their rows are for the account
+	Offered int `json:"offered"` // they would be with --similar update
 }
 
-// AccountCounts returns nil unless an account is used.
+// AccountCounts returns nil unless an account is used or offered.
 func (p *Plan) AccountCounts() *AccountCounts {
-	if p.roster == nil || p.roster.usedAccounts == 0 {
+	if p.roster == nil || p.roster.accounts == (AccountCounts{}) {
 		return nil
 	}
-	return &AccountCounts{Used: p.roster.usedAccounts}
+	return &p.roster.accounts
 }
 
 // matchPeople decides the guests who have the name and the address of a customer, and asks about those who resemble one.
@@ -56,7 +57,7 @@ func (p *Plan) matchPeople(ctx context.Context, cluster Cluster) error {
 		}
 	}
 	if used.count > 0 {
-		p.roster.usedAccounts = used.count
+		p.roster.accounts.Used = used.count
 		p.warn("these rows are for the existing accounts of their guests: %s", &used)
 	}
 	return nil

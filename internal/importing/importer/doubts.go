@@ -257,6 +257,9 @@ func (p *Plan) askWhetherSame(g *listedGuest, d doubt, isClear bool) {
 	other := d.customers[0]
 	g.conflict = SimilarGuest
 	g.stored = p.roster.contacts[other]
+	if g.stored != nil && g.stored.SignIn && !sheet.IsGenerated(other) {
+		p.roster.accounts.Offered++
+	}
 
 	state := "is booked, but is not in the file"
 	if p.hasLeft(guest{g.event, other}) {

@@ -13,8 +13,8 @@ import (
 
 // GuestRecord is what an event remembers of its guests, so that a list can be imported again.
 type GuestRecord struct {
-	// Left has the customers who have given up their seats, and Erased those whose contacts were erased while they had
-	// seats. The keys are from dems.UserID.Fingerprint.
+	// Left has the fingerprints of the customers and the orders that have given up their seats. Erased has those of the
+	// customers whose contacts were erased while they had seats.
 	Left, Erased map[uint64]bool
 	// Links has the customers that rows stand for, if the rows do not yield those IDs. The keys are opaque.
 	Links map[uint64]dems.UserID
@@ -33,7 +33,7 @@ func (r *GuestRecord) link(hash uint64) dems.UserID {
 // hasRecords reports whether the cluster's feature level keys IDs and stores links.
 func (p *Plan) hasRecords() bool { return feature.Has(p.options.Catalogue.Level, feature.GuestRecords) }
 
-// readRecords fills p.records for the booked events that exist, unless the file has only IDs that are all booked.
+// readRecords fills p.records for the booked events that exist, unless the file has only plain bookings that all exist.
 func (p *Plan) readRecords(ctx context.Context, cluster Cluster) error {
 	if !p.options.User.IsManager() || p.file.Format == sheet.NDJSON {
 		return nil
@@ -43,7 +43,7 @@ func (p *Plan) readRecords(ctx context.Context, cluster Cluster) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(readsAtOnce)
 	for key, guests := range p.booked {
-		if p.manages(key.ID.City) && p.events.get(key) == nil || p.roster == nil && guests.areBooked() {
+		if p.manages(key.ID.City) && p.events.get(key) == nil || p.roster == nil && !p.orders && guests.areBooked() {
 			continue
 		}
 		group.Go(func() error {
@@ -72,17 +72,38 @@ func (p *Plan) hasLeft(g guest) bool {
 	return record != nil && len(record.Left) > 0 && !p.stateOf(g).booked && record.Left[g.customer.Fingerprint()]
 }
 
+// hasOrderLeft reports whether the order orderID of g has given up its seats at the event of g.
+func (p *Plan) hasOrderLeft(g guest, orderID string) bool {
+	record := p.records[g.event]
+	if record == nil || len(record.Left) == 0 || p.hasOrder(g, orderID) {
+		return false
+	}
+	return record.Left[dems.OrderKey{Customer: g.customer, ID: orderID}.Fingerprint()]
+}
+
+// hasRowLeft reports whether the seats that row books have been given up.
+func (p *Plan) hasRowLeft(row *sheet.Row) bool {
+	g := guest{p.eventOf(row), row.Command.Customer}
+	if row.Command.OrderID == "" || row.LacksOrder {
+		return p.hasLeft(g)
+	}
+
+	// A guest who has cancelled may come back with a new order. But the history does not show all orders, and the seats of
+	// an account may have stood for the row without being in its order.
+	isBorrowed := p.roster != nil && p.roster.byRow[row.Index].isBorrowed
+	return p.hasOrderLeft(g, row.Command.OrderID) || p.hasLeft(g) && (p.isInherited(g.event) || isBorrowed)
+}
+
 // isErased reports whether the contact of g was erased while g had seats, and must therefore not come back.
 func (p *Plan) isErased(g guest) bool {
 	record := p.records[g.event]
 	return record != nil && len(record.Erased) > 0 && p.stateOf(g).booked && record.Erased[g.customer.Fingerprint()]
 }
 
-// skipLeftGuests leaves out the rows of the guests who have given up their seats.
-func (p *Plan) skipLeftGuests(ctx context.Context, cluster Cluster) error {
-	var left []guest
+// findLeftGuests returns the listed guests who have given up their seats, or those of one of the file's orders.
+func (p *Plan) findLeftGuests() (left []guest) {
 	for key, record := range p.records {
-		if len(record.Left) == 0 || p.options.Rebook {
+		if len(record.Left) == 0 {
 			continue
 		}
 		for customer := range p.booked[key].listed() {
@@ -91,7 +112,21 @@ func (p *Plan) skipLeftGuests(ctx context.Context, cluster Cluster) error {
 			}
 		}
 	}
-	if len(left) == 0 {
+
+	for _, o := range p.parties {
+		for _, part := range o.parts {
+			if g := (guest{p.eventOfPart(part), o.customer}); o.orderID != "" && p.hasOrderLeft(g, o.orderID) {
+				left = append(left, g)
+			}
+		}
+	}
+	return left
+}
+
+// skipLeftGuests leaves out the rows of the guests who have given up their seats.
+func (p *Plan) skipLeftGuests(ctx context.Context, cluster Cluster) error {
+	left := p.findLeftGuests()
+	if len(left) == 0 || p.options.Rebook {
 		return nil
 	}
 	if err := p.lookUp(ctx, cluster, left); err != nil { // they may have booked again
@@ -103,7 +138,7 @@ func (p *Plan) skipLeftGuests(ctx context.Context, cluster Cluster) error {
 		if err != nil {
 			return err
 		}
-		if row.Cancelled || p.invalid[row.Index] || !p.hasLeft(guest{p.eventOf(row), row.Command.Customer}) {
+		if row.Cancelled || p.invalid[row.Index] || row.Command.Op != dems.BookEvent || !p.hasRowLeft(row) {
 			continue
 		}
 

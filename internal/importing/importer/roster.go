@@ -27,8 +27,8 @@ type roster struct {
 	events []*eventGuests // in the order of the file
 
 	// contacts has the stored contact of each customer who was asked for, or nil.
-	contacts     map[dems.UserID]*dems.Contact
-	usedAccounts int
+	contacts map[dems.UserID]*dems.Contact
+	accounts AccountCounts
 }
 
 // eventGuests are the guests that a file has for one event. Rows whose event was not found have a key without an ID.
@@ -338,8 +338,7 @@ func (p *Plan) mayClaim(g *listedGuest, customer dems.UserID) bool {
 
 // lacksOrder reports whether g has an order that customer does not have at the event.
 func (p *Plan) lacksOrder(g *listedGuest, customer dems.UserID) bool {
-	isInOrder := func(lot dems.Party) bool { return lot.OrderID == g.orderID }
-	return g.orderID != "" && !slices.ContainsFunc(p.seatsOf(guest{g.event, customer}), isInOrder)
+	return g.orderID != "" && !p.hasOrder(guest{g.event, customer}, g.orderID)
 }
 
 // claimGuest decides that g is customer.

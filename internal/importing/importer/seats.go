@@ -187,6 +187,11 @@ func (p *Plan) seatsOf(g guest) []dems.Party {
 	return p.seats[g]
 }
 
+// hasOrder reports whether g has seats in the order orderID.
+func (p *Plan) hasOrder(g guest, orderID string) bool {
+	return slices.ContainsFunc(p.seats[g], func(lot dems.Party) bool { return lot.OrderID == orderID })
+}
+
 // noteSeats adds to what a guest has.
 func (p *Plan) noteSeats(g guest, added dems.Party) {
 	added.Seats, added.Ticket = added.Count(), 0

@@ -9,8 +9,9 @@ import (
 	"dems/frontend"
 )
 
-// earlierCancellations returns the fingerprints of the customers who gave up a ticket of event below feature level 11, as
-// far as the history still shows them. It may return later ones too, and customers who still have other tickets.
+// earlierCancellations returns the fingerprints of the customers who gave up a ticket of event below feature level 11, and
+// of the orders that dropped event, as far as the history still shows them.
+// It may return later ones too, and customers who still have other tickets.
 func (s *session) earlierCancellations(ctx context.Context, event dems.EventKey) ([]dems.GuestKey, error) {
 	filter := dems.ChangeFilter{Type: event.Type, TypeName: event.TypeName, ID: event.ID}
 	query := frontend.ChangesQuery{Start: frontend.StartOldest, Filter: filter, Limit: changesAtOnce}
@@ -86,5 +87,8 @@ func (c *cancellations) add(change *dems.Change) {
 
 	if hasLeft {
 		c.left = append(c.left, dems.GuestKey(customer.Fingerprint()))
+	}
+	if hasLeft && (change.Op == dems.CancelOrder || change.Op == dems.PutOrder) {
+		c.left = append(c.left, dems.GuestKey(dems.OrderKey{Customer: customer, ID: change.OrderID}.Fingerprint()))
 	}
 }
