@@ -50,43 +50,39 @@ func importCommand(p *cli.Program) *cobra.Command {
 input, pass - as FILE. A table with a customerID column is read as bookings, and so is a guest list
 with names or email addresses. Any other table is read as events in the manager's own city.
 
+An import does what the file means, or it changes nothing and asks. The whole file is checked first.
+If a row cannot be read, or anything is unclear, the command lists its questions with the flags that
+answer them, and exits with status 2. A script can pass those flags in advance. If the booking rules
+reject some rows, the command lists them, imports the rest, and exits with status 1.
+
 In a table of events, the eventID column identifies each event. A row without an ID updates the
 event that has the same date, startTime (or slot), title and venue, or creates an event if there is
-no match. An empty cell leaves the existing value unchanged. Rows marked as cancelled create no
-events, and if their events exist, the command asks for --cancelled.
+no match. An empty cell leaves the existing value unchanged, and a price marks the event as paid.
 The other columns are city, eventType, capacity,
 %s.
 
 A table of bookings can also have the columns seats, category, place (the seat number) and orderID.
 Rows with the same customer and orderID form one order, which is booked either completely or not at
 all. If the table has a column named ticket or place, the same customer can appear in several rows,
-and gets the seats from all of them.
+and gets the seats from all of them. A row that would change a customer's seats is rejected.
 
 A guest list from another application may not say which event it is for. Specify the event with
---set, such as --set event=seminar/TORE040331. An import never changes seats that a customer already
-has, and rejects any row that would do so.
+--set, such as --set event=seminar/TOR:hamlet. Guests without a customerID get generated IDs, unless
+they have an account with the same name and address. Guests who have cancelled in DEMS are skipped.
+On standard error, the command shows which column it reads as which field.
 
 With --contacts, the guests' names and email addresses are stored too, so that you can find guests
-by name. If mail is on, they get their tickets by email. A row that would change a stored contact, or
-add an address to an ID with other bookings, needs --contact-changes.
+by name. If mail is on, they get their tickets by email.
 
-On standard error, the command shows which column it reads as which field. If several
-columns may have the names or the addresses, it asks. To choose, pass --column HEADING=guestName
-or --column HEADING=email.
-
-The command warns of new rows that have the name and address of an account, such as that of a guest
-who has signed in by email. Pass --accounts use to book them for those accounts.
-
-The whole file is checked first. If any row cannot be read, nothing is imported: the command
-suggests the flags that the file needs, and exits with status 2. If the booking rules reject some
-rows, the command lists them, imports the rest, and exits with status 1.
+A row that is marked as cancelled creates nothing. If its event or its tickets exist, the command
+asks, and removes them only with --cancelled cancel.
 
 You can safely import the same table again, because the command compares it with the current data
 and applies only the differences. An NDJSON file is safe to import twice only if every line has an
 idempotency key.
 
 A file can be up to %d MiB in size and contain up to %d rows. An xlsx workbook can be up to %d MiB
-when uncompressed.`,
+when uncompressed. Text that is not UTF-8 needs a byte order mark or --encoding.`,
 			detailColumns(), sheet.MaxFileBytes>>20, sheet.MaxRows, sheet.MaxUnpackedBytes>>20),
 		Example: `  demsctl --user TORM2345 import programme.csv --dry-run
   demsctl --user TORM2345 import programme.csv --type seminar --capacity 30 --date-order dmy

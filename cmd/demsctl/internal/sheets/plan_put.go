@@ -48,8 +48,9 @@ while events are using the plan.
 
 You can also upload a JSON file from "plan show -o json" or from the pretix seating editor.
 
-If the file cannot be read, nothing is uploaded: the command suggests the flags that the file needs,
-and exits with status 2.`,
+If the file cannot be read, or anything is unclear, nothing is uploaded: the command lists the flags
+that the file needs, and exits with status 2. Text that is not UTF-8 needs a byte order mark or
+--encoding.`,
 		Example: `  demsctl plan put TOR:main hall.csv --dry-run
   demsctl --user TORM2345 plan put TOR:main hall.csv --name "Main hall"
   demsctl --user TORM2345 plan put TOR:studio studio.xlsx --column 'Seats=count'`,
