@@ -130,7 +130,7 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 
 	w.dropText("guests.csv", "Name,Member ID,RSVP,How many tickets?\nAnn,17,Yes,3\nBob,18,No,1\nCy,19,Maybe,1\n")
 	w.has(1, `#import-event [value="seminar/TOR:gala"]`)
-	w.shows("With the suggested answers, 1 row would be imported: row 2 is 3 seats for TORC:17.")
+	w.shows("With the suggested answers, 1 row would be imported: row 2 is 3 seats for TORC:")
 	w.mentionsNoFlags()
 	w.typeInto("Which event are these guests for?", kb.ArrowDown)
 	w.shows("1 of 3 rows cannot be imported yet.")
@@ -140,24 +140,27 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 	w.click("Import 1 row")
 	w.shows("Imported guests.csv: 1 new booking and 1 new contact.")
 	w.shows("2 rows are not selected.")
-	p.expectExported(`"customerID":"TORC:17"`, 1)
+	p.expectExported(`"customerID":"TORC:guest-`, 1)
 	p.expectExported(`"seats":3`, 1)
 
-	// A longer file books only the new guest. Without contacts, a corrected name can only be warned of.
+	// A longer file books only the new guest. Without contacts, a corrected name may be another guest.
+	p.mustSend("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:fair", `{"capacity":9,"date":"2033-06-02"}`)
 	dropWithoutContacts := func(name, content string) {
 		w.dropText(name, content)
 		w.click("Store names and email addresses")
 		w.has(1, "[name=contacts]:not(:checked)")
 	}
-	dropWithoutContacts("friends.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smyth,di@example.org\n")
+	dropWithoutContacts("friends.csv", "Event,Name,Email\nseminar/TOR:fair,Di Smyth,di@example.org\n")
 	w.click("Import 1 row")
 	w.shows("Imported friends.csv: 1 new booking.")
-	dropWithoutContacts("longer.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smyth,di@example.org\nseminar/TOR:gala,Ed,ed@example.org\n")
+	dropWithoutContacts("longer.csv", "Event,Name,Email\nseminar/TOR:fair,Di Smyth,di@example.org\nseminar/TOR:fair,Ed,ed@example.org\n")
 	w.click("Import 1 row")
 	w.shows("Imported longer.csv: 1 new booking.")
-	dropWithoutContacts("corrected.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smith,di@example.org\nseminar/TOR:gala,Ed,ed@example.org\n")
-	w.shows("that guest gets a second seat")
+	dropWithoutContacts("corrected.csv", "Event,Name,Email\nseminar/TOR:fair,Di Smith,di@example.org\nseminar/TOR:fair,Ed,ed@example.org\n")
+	w.has(1, "[data-key=similar] .open")
 	w.mentionsNoFlags()
+	w.click("They are the same")
+	w.shows("2 rows are already in DEMS.")
 
 	// An import can't change the type of an existing event.
 	w.dropText("retyped.csv", "Type,Date,Time,Title,Seats\nconference,2033-06-01,19:00,Gala,30\n")

@@ -168,7 +168,12 @@ export class ImportFile {
    */
   decide({name, checked, dataset}) {
     const {answers} = /** @type {Question} */ (this.questions.get(name));
-    this.#replace(answers.flatMap(subjectsOf), checked ? answers[Number(dataset.answer)].options.map(settingOf) : []);
+    const subjects = answers.flatMap(subjectsOf);
+    const chosen = checked ? answers[Number(dataset.answer)].options.map(settingOf) : [];
+    // A column that is stored in contacts can still give the guests' IDs.
+    const isOfContacts = answers.every(({options}) => settingOf(options[0])[1] in contactMeanings);
+    const ids = this.settings.filter(([key, value]) => isOfContacts && value === 'person' && subjects.includes(key));
+    this.#replace(subjects, [...ids, ...chosen]);
   }
 
   /**

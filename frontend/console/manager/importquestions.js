@@ -132,7 +132,7 @@ class Form {
     const {id, answers, count: rows, examples: [first]} = question;
     const isOpen = this.preview.questions.some((asked) => asked.id === id);
     const legend = answers.length > 1 && (labels[id] ?? plain(first.cause));
-    const cell = first.value && `${placeOf(first)} has “${first.value}”. `;
+    const cell = first.column && first.value && `${placeOf(first)} has “${first.value}”. `;
     const hasCause = !legend || id in labels;
     const waiting = rows > 0 ? `${count(rows, 'row')} ${rows === 1 ? 'needs' : 'need'} an answer.` :
       'This needs an answer.';

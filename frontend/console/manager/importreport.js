@@ -95,7 +95,8 @@ export function unasked({headerProblems, questions}) {
  * @param {Preview} preview
  */
 export function problems(preview) {
-  const groups = preview.problems.filter(({option}) => !option || confirms(option) || /^(column|only)$/.test(option));
+  const groups = preview.problems.filter(({option}) => !option || confirms(option) || /^(column|only)$/.test(option))
+    .filter(({option}) => option !== 'contact-changes'); // contactChanges lists those by name
   return groups.map(({count: rows, examples}) => {
     const [first] = examples;
     const lines = examples.map(({value, cause, ...place}) => {

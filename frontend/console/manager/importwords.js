@@ -1,5 +1,7 @@
 // Words for the parts of an import.
 
+import {whoIs} from '../common/names.js';
+
 /** @type {Record<string, Record<string, string>>} what a column can mean, in groups */
 export const meanings = {
   'Event': {
@@ -36,6 +38,7 @@ export const meanings = {
   },
   'Booking': {
     customerID: 'Customer',
+    guestNumber: 'Guest number (from another system)',
     person: 'Name or email (used to create an ID)',
     quantity: 'Seats booked',
     companions: 'Additional guests',
@@ -87,27 +90,27 @@ const rewordings = [
   [/; if that is wrong, pass --front/, ''],
   [/ If the column means something else, pass --column .*/, ''],
   [/ (?:If the file has them|To use one category for all rows), pass --.*?(?= Nothing of order |$)/, ''],
+  [/; if that is wrong, use \w+$|; demsctl export events lists them/, ''],
   [/^The option --\S+ /, ''],
   [/ only with --column .*/, ' only if it is read as the event ID'],
   [/ with --date-order \w+/, ' in that order of day and month'],
   [/only if you select it with --sheet/, 'only if you select it'],
   [/run demsctl contact put ID --sign-in/, 'edit their contact details and select “May sign in”'],
-  [/, specify their event with --set .*/, ', read that column as the guest’s name'],
   [/, pass --column HEADING=person for their names and addresses/,
     ', read their names and addresses as “Name or email”'],
-  [/, also pass --column \S.*(?=; if the list is already imported)/, ', read that column as “Name or email” too'],
   [/[:;,] (?:(?![:;] ).)*(?<![^ (])--[a-z].*/, ''],
   [/run demsctl mail resend EVENT --customer ID/, 'use “Find a guest” and “Resend by email”'],
   [/; set one with demsctl city add --zone/, '; ask an operator to set one'],
-  [/ with demsctl order put|, or as in: demsctl cancel .*/, ''],
+  [/ with demsctl order put| with: demsctl event remove .*/, ''],
 ];
 
 /**
- * plain returns a message of the importer as a sentence without command-line flags.
+ * plain returns a message of the importer as a sentence without command-line flags, and with guests’ names.
  * @param {string} text
  */
 export function plain(text) {
-  const reworded = rewordings.reduce((rest, [pattern, words]) => rest.replace(pattern, words), text);
+  const reworded = rewordings.reduce((rest, [pattern, words]) => rest.replace(pattern, words), text)
+    .replace(/\b[A-Z]{3}C:guest-[0-9a-f]+/g, whoIs);
   return `${reworded.charAt(0).toUpperCase()}${reworded.slice(1).replace(/\.$/, '')}.`;
 }
 
