@@ -166,3 +166,18 @@ func TestCancelledTicketFreesItsSeatForANewRow(t *testing.T) {
 		b.says(cli.ExitDone, importGuests+" --cancelled cancel"+flags, fmt.Sprintf(list, "Refunded")+"cy,4,Paid\n", "1 booked")
 	}
 }
+
+func TestOtherColumnsAskAlsoInAnotherCity(t *testing.T) {
+	t.Parallel()
+	const line, list = "import - --set event=" + gala, "Name,Email\nAnn,ann@example.org\n"
+
+	for _, user := range []string{"TORM0001", "MTLM0001"} {
+		b := withGala(newBoxOffice(t))
+		importer := b.as(user)
+		importer.run(cli.ExitDone, line+" --column Name=person", list)
+
+		importer.says(cli.ExitUsage, line, list, "Email=person", "--similar update")
+		importer.says(cli.ExitDone, line+" --column Name=person --column Email=person --similar update", list, "1 unchanged")
+		b.wantGalaSeats(1)
+	}
+}

@@ -154,7 +154,7 @@ func TestAdviceIsTriedOnAGuestList(t *testing.T) {
 	b := newSale(t)
 
 	_, stderr := b.run(cli.ExitUsage, "import -", guests)
-	wantText(t, stderr, "demsctl import - --column 'Order #=customerID' --set 'event=TYPE/ID' --only 'Status=Paid'")
+	wantText(t, stderr, "demsctl import - --column 'Order #=guestNumber' --set 'event=TYPE/ID' --only 'Status=Paid'")
 
 	_, stderr = b.run(cli.ExitUsage, "import -", "Order #,Event ID,Email\n70,4711,a@example.org\n")
 	wantText(t, stderr, "demsctl import - --set 'event=TYPE/ID'\n")
@@ -162,12 +162,11 @@ func TestAdviceIsTriedOnAGuestList(t *testing.T) {
 	_, stderr = b.run(cli.ExitUsage, line, guests)
 	wantText(t, stderr, `the column has "Paid" (3), "Paid - refunded" (1)`)
 	wantText(t, stderr, "In a dry run with these flags, 3 of 4 rows would be imported: 3 booked, 1 not chosen.\n"+
-		"  row 2 is 1 seat (stalls) in order 70 for TORC:70, at seminar/TORM040331\n")
+		"  row 2 is 1 seat (stalls) in order 70 for TORC:guest-")
 	wantText(t, stderr, "--only 'Status=Paid' --column 'Ticket Type=category'")
 
 	b.expect(cli.ExitDone, line+" --only Status=Paid --column D=category --column C=ignore", guests, "Imported: 3 booked, 1 not chosen.\n")
-	b.expect(cli.ExitDone, "export bookings", "",
-		partyHeader+"TORC:70,TORM040331,seminar,2,stalls,70\nTORC:70,TORM040331,seminar,1,student,70\n")
+	b.says(cli.ExitDone, "export bookings", "", ",TORM040331,seminar,2,stalls,70\n", ",TORM040331,seminar,1,student,70\n")
 }
 
 func TestExportNamesWhatWillNotComeBack(t *testing.T) {

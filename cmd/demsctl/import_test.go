@@ -138,7 +138,7 @@ func TestImportListsRefusedRowsAndDoesTheRest(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &report); err != nil {
 		t.Fatalf("%v in %s", err, stdout)
 	}
-	if got := fmt.Sprint(report); got != "{{0 0 2 0 0 1 0 0 0} true [{4 TORC0002 event_full}]}" || stderr != "" {
+	if got := fmt.Sprint(report); got != "{{0 0 2 0 0 1 0 0 0 0 0} true [{4 TORC0002 event_full}]}" || stderr != "" {
 		t.Errorf("got %s and %q", got, stderr)
 	}
 
@@ -157,10 +157,11 @@ func TestImportOfBookingsCanBeRepeated(t *testing.T) {
 	b.expect(cli.ExitDone, "import -", bookings, "Imported: 4 unchanged.\n")
 
 	b.as("TORC0002").run(cli.ExitDone, "cancel TORM040331", "")
-	b.expect(cli.ExitDone, "import - --dry-run", bookings,
+	b.says(cli.ExitDone, "import - -o json", bookings, `"booked":0`, `"left":2`)
+	b.expect(cli.ExitDone, "import - --rebook --dry-run", bookings,
 		"row 2: would book seminar/TORM040331 for TORC0002 (Tuesday, 4 March 2031, morning)\n"+
 			"Dry run, nothing was sent. It would be: 1 booked, 3 unchanged.\n")
-	b.expect(cli.ExitDone, "import -", bookings, "Imported: 1 booked, 3 unchanged.\n")
+	b.expect(cli.ExitDone, "import - --rebook", bookings, "Imported: 1 booked, 3 unchanged.\n")
 	b.expect(cli.ExitDone, "export bookings", "",
 		"customerID,eventID,eventType\nTORC0001,TORM040331,seminar\nTORC0002,TORM040331,seminar\n")
 }

@@ -408,7 +408,7 @@ func TestAdviceLosesNoTypesAndNoGuests(t *testing.T) {
 		"Customer,Adults,Children\n302,0,2":   {ownRow, "row 2 is 2 seats"},
 		"Customer,Children\n301,1\n302,1":     {ownRow, "row 2 is 2 seats"},
 		"Customer,Child Tickets\n301,2":       {ownRow, "--column 'Child Tickets=quantity'\n"},
-		"Customer,Adults,Students\n302,2,1":   {ownRow, "Fix the file"},
+		"Customer,Adults,Students\n302,2,1":   {ownRow, "--column 'Students=companions'"},
 
 		"Customer,Ticket Type\n,Adult\n1,Child\n2,Child\n3,Adult": {"--skip-invalid", "3 of 4 rows would be imported"},
 		"Customer,orderID,Ticket Type\n,a,Adult\n1,a,Child":       {"0 of 2 rows would be imported", "row 3: these seats are booked together with those of row 2"},

@@ -120,7 +120,7 @@ func (p *Plan) findAliases(ctx context.Context, cluster Cluster, e *eventGuests,
 
 	var rows []int
 	for _, g := range e.guests {
-		if _, isInDoubt := doubts[g]; g.isOpen() && !isInDoubt && g.source != sheet.WrittenID {
+		if _, isInDoubt := doubts[g]; g.isOpen() && !isInDoubt {
 			rows = append(rows, g.first.index)
 		}
 	}
@@ -152,7 +152,7 @@ func (p *Plan) findAliases(ctx context.Context, cluster Cluster, e *eventGuests,
 // mayHaveAliases reports whether the event of e may have imported guests whom no row stands for.
 func (p *Plan) mayHaveAliases(e *eventGuests) bool {
 	if !p.manages(e.key.ID.City) { // its guests cannot be listed
-		return e.key.Valid() && !p.wasImported(e)
+		return e.key.Valid() && !p.wasImported(e) && e.guests[0].source != sheet.WrittenID
 	}
 
 	mayBeImported := func(customer dems.UserID) bool { return sheet.IsGenerated(customer) || p.isInherited(e.key) }

@@ -46,14 +46,14 @@ func (p *Plan) stateOf(g guest) guestState {
 	return state
 }
 
-// watch makes the plan read the event key and its bookings, if key has an ID.
+// watch makes the plan read the event key and its bookings, if key is valid.
 func (p *Plan) watch(key dems.EventKey) {
-	if p.booked[key] == nil && key.ID.Valid() {
+	if p.booked[key] == nil && key.Valid() {
 		p.booked[key] = new(guests)
 	}
 }
 
-// updateState calls update with the state of g, unless its event has no ID.
+// updateState calls update with the state of g, unless its event is not valid.
 func (p *Plan) updateState(g guest, update func(*guestState)) {
 	p.watch(g.event)
 	if guests := p.booked[g.event]; guests != nil {

@@ -338,6 +338,12 @@ func TestOtherColumnsBookNobodyTwice(t *testing.T) {
 		s.asks(people+ann+relative+bob, byPerson, sameOrOther)
 		s.imports(people+ann+relative+bob, byPerson+" similar=update", 3)
 	})
+	forEachLevel(t, byPerson, func(s story) {
+		const reordered = "Email,Name\nann@x.org,Ann Lee\nzoe@x.org,Zoë Côté\n"
+		s.imports(people+ann, "", 1)
+		s.asks(reordered, "", sameOrOther)
+		s.imports(reordered, "similar=update", 2)
+	})
 }
 
 func TestGuestWhoHasCancelledIsSkipped(t *testing.T) {

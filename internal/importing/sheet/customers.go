@@ -68,6 +68,15 @@ func (l *layout) findNumbers(options *Options) bool {
 	return !l.hasCustomers(at)
 }
 
+func (l *layout) findHashed() (columns []int) {
+	for i := range l.meanings {
+		if l.isPerson(i) {
+			columns = append(columns, i)
+		}
+	}
+	return columns
+}
+
 func (l *layout) hasCustomers(index int) bool {
 	return likeCustomer.MatchString(l.folded[index]) || l.profiles[index].mostly(isCustomerID)
 }

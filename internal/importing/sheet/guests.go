@@ -421,7 +421,11 @@ func (l *layout) checkUnread(options *Options) {
 		case objects:
 			answers = []Flag{*l.flag(i, colStatus, "books only the rows that say yes in this column")}
 		}
-		l.ask(append(answers, *ignoring), "the column %s may say who is coming, or how many people: it has %s; say what it means with "+
+		isHeadedAsCount := likeCount.MatchString(name) || likeOthers.MatchString(name) || countsType
+		if !(counts || mayCount) || !isHeadedAsCount { // leaving out a count would leave guests without seats
+			answers = append(answers, *ignoring)
+		}
+		l.ask(answers, "the column %s may say who is coming, or how many people: it has %s; say what it means with "+
 			"--column '%s=status', %s or ignore, or choose rows with --only%s",
 			Excerpt(l.heading(i)), l.countValues(i), l.key(i), meanings, aboutCounts).Fix = fix
 	}

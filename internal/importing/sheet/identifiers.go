@@ -142,7 +142,7 @@ func (p *rowParser) customer() dems.UserID {
 	customer, isComplete := dems.ParseUserID(text)
 	switch {
 	case text == "" && p.has(colPerson):
-		customer, p.row.Source = p.person(p.isPerson), PersonHash
+		customer, p.row.Source = p.person(p.hashed), PersonHash
 	case !isComplete && p.hasNumbers:
 		customer, p.row.Source = p.bareCustomer(text), OthersNumber
 	case !isComplete:

@@ -42,6 +42,7 @@ type layout struct {
 	identifying []int           // the address and the whole name, from which a new list generates its IDs
 	questions   []*Problem      // about the columns of contacts; empty without Options.Contacts
 	mapsEmails  bool            // a flag selects the columns of addresses
+	hashed      []int           // the columns from which IDs are generated
 	hasNumbers  bool            // the column of customers has the numbers of another system; see OthersNumber
 	// exportedNames is the column of names if DEMS has exported this guest list, and otherwise -1.
 	exportedNames int
@@ -99,6 +100,7 @@ func newLayout(t *table, options *Options) *layout {
 
 	l.weekdayIndex = l.findWeekdays()
 	l.hasNumbers = l.findNumbers(options)
+	l.hashed = l.findHashed()
 	l.adviseAgainstNames()
 
 	// A column of order IDs that is read as the customer also remains the order ID.

@@ -51,13 +51,11 @@ func hashText(text string) uint64 {
 	return binary.BigEndian.Uint64(digest[:])
 }
 
-// person returns the ID that the columns for which isUsed is true yield. It is not valid if they are all empty.
-func (p *rowParser) person(isUsed func(index int) bool) dems.UserID {
-	var parts []string
-	for i := range p.meanings {
-		if isUsed(i) {
-			parts = append(parts, plainValue(p.cellAt(i)))
-		}
+// person returns the ID that columns yield in that order. It is not valid if they are all empty.
+func (p *rowParser) person(columns []int) dems.UserID {
+	parts := make([]string, 0, 4)
+	for _, i := range columns {
+		parts = append(parts, plainValue(p.cellAt(i)))
 	}
 
 	described := oneLine(strings.Join(append(parts, plainValue(p.given[colPerson])), " "))
@@ -82,7 +80,8 @@ type identification struct {
 }
 
 // identifications returns the ways in which flags are likely to have identified the guests: any combination of the
-// first columns about people, any other column alone, or a column of numbers.
+// first columns about people, any other column alone, or a column of numbers. Up to three columns may also have been in
+// another order.
 func (l *layout) identifications() (ways []identification) {
 	const combined, most = 5, 16
 
@@ -100,12 +99,25 @@ func (l *layout) identifications() (ways []identification) {
 	for set := 1; set < 1<<len(likely); set++ {
 		columns := filter(likely, func(i int) bool { return set>>slices.Index(likely, i)&1 != 0 })
 		ways = append(ways, identification{columns, PersonHash})
+		for _, order := range otherOrders[len(columns)] {
+			reordered := make([]int, len(order))
+			for i, at := range order {
+				reordered[i] = columns[at]
+			}
+			ways = append(ways, identification{reordered, PersonHash})
+		}
 	}
 	for _, i := range others {
-		ways = append(ways, identification{[]int{i}, PersonHash}, identification{[]int{i}, OthersNumber})
+		ways = append(ways, identification{[]int{i}, PersonHash})
+		if likeID.MatchString(l.folded[i]) || likeGuestID.MatchString(l.folded[i]) || l.meanings[i].column != colIgnored {
+			ways = append(ways, identification{[]int{i}, OthersNumber})
+		}
 	}
 	return ways
 }
+
+// otherOrders has the permutations of two and of three things, except the identity.
+var otherOrders = map[int][][]int{2: {{1, 0}}, 3: {{0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}}
 
 // Aliases returns the aliases of the rows whose indexes are in rows, which must be sorted. ways limits them to those values
 // of Alias.Way, unless it is nil.
@@ -141,7 +153,7 @@ func (r *Reading) Aliases(rows []int, ways map[int]bool) (aliases []Alias, _ err
 
 func (p *rowParser) alias(by identification) dems.UserID {
 	if by.source == PersonHash {
-		return p.person(func(index int) bool { return slices.Contains(by.columns, index) })
+		return p.person(by.columns)
 	}
 	return p.bareCustomer(customerText(valueOf(p.cellAt(by.columns[0]))))
 }

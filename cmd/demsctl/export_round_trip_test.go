@@ -147,38 +147,3 @@ func TestOnlyOwnFilesMayHaveFormerTypes(t *testing.T) {
 		}
 	}
 }
-
-func TestImportWarnsOfGuestsUnderOtherGeneratedIDs(t *testing.T) {
-	t.Parallel()
-
-	const line, list = "import - --set event=" + pan + " --column ", "Name,Email\nAnn,ann@example.org\n"
-	b := newBoxOffice(t)
-	b.run(cli.ExitDone, "event add "+pan+" --capacity 9", "")
-
-	for _, c := range []struct {
-		flags, file string
-		warns       bool
-	}{
-		{"Email=person", list, false},
-		{"Email=person", list + "Bob,bob@example.org\n", false},
-		{"Name=person --dry-run", list, true},
-		{"Name=customerID --dry-run", list, true},
-	} {
-		if said := b.says(cli.ExitDone, line+c.flags, c.file); strings.Contains(said, "booked twice") != c.warns {
-			t.Errorf("%+v:\n%s", c, said)
-		}
-	}
-}
-
-func TestAdviceKeepsTheGeneratedIDsInAnotherCity(t *testing.T) {
-	t.Parallel()
-
-	const line, list = "--user MTLM0001 import - --set event=" + pan, "Name,Email\nAnn,ann@example.org\n"
-	b := newBoxOffice(t)
-	b.run(cli.ExitDone, "event add "+pan+" --capacity 9", "")
-	b.run(cli.ExitDone, line+" --column Name=person", list)
-
-	if advice := b.says(cli.ExitUsage, line, list, "Name=person"); strings.Contains(advice, "Email=person") {
-		t.Errorf("the advice would book Ann twice:\n%s", advice)
-	}
-}
