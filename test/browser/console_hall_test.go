@@ -241,11 +241,12 @@ func testPageManagersPlaces(t *testing.T, p *consoleProxy) {
 	w.captureDownloads()
 	w.clickOn(doorListButton)
 	file := w.nextDownload()
-	// Importing the downloaded list restores a cancelled booking, with its seat.
+	// Importing the downloaded list can restore a cancelled booking, with its seat.
 	p.cancelBooking(bob, concert)
 	w.click("Import")
 	w.shows("Drop a programme")
 	w.dropDownload("door.xlsx", file)
+	w.clickOn("[name=rebook]")
 	w.click("Import 1 row")
 	w.shows("Imported door.xlsx: 1 new booking.")
 	p.expectExported(`"place":"Stalls/A/7"`, 1)

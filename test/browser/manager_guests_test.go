@@ -217,7 +217,8 @@ func managerErasesGuest(w *window) {
 	w.has(0, "[data-key=found] .guest")
 }
 
-// managerImportsAgain first corrects a name in the console, which the file would change back.
+// managerImportsAgain first corrects a name in the console, which the file must not change back. Then it
+// corrects an address in the file.
 func managerImportsAgain(w *window, guests []person) {
 	w.previewGuests(guests)
 	w.showsIn(".summary", "Nothing will change")
@@ -231,11 +232,15 @@ func managerImportsAgain(w *window, guests []person) {
 	w.shows("Contact details saved.")
 
 	w.click("Import")
-	w.showsIn(".contacts", "Olga Ivanova → Ольга Иванова")
+	w.showsIn(".summary", "Nothing will change")
+
+	w.dropText("guests.csv", strings.Replace(guestFile(guests), "guest0@example.com", "ada@example.com", 1))
+	w.showsIn("[data-key=similar]", "Ada Brown")
 	w.has(0, "[data-do=confirm]")
 	w.lacks("TORC:")
+	w.click("They are the same")
+	w.showsIn(".contacts", "guest0@example.com → ada@example.com")
 	w.auditLayouts("contacts-import-change", ".contacts")
-	w.click("Change the contacts")
 	w.click("Import 1 contact")
 	w.shows("Imported guests.csv: 1 changed contact.")
 	w.click("Toronto")

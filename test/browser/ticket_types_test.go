@@ -181,6 +181,7 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	w.click("Import")
 	w.shows("Drop a programme")
 	w.dropDownload("door.xlsx", file)
+	w.clickOn("[name=rebook]")
 	w.shows("1 × Adult, 1 × <b>")
 	w.click("Import 2 rows") // one for each category
 	w.shows("Imported door.xlsx: 2 new bookings.")
