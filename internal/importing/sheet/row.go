@@ -42,8 +42,8 @@ type Row struct {
 	// another row of the same guest, has ticket types, which need an order.
 	LacksOrder bool
 
-	// Cancelled says that the row is not wanted, or is a hold that has expired. It has no Problems, and has other values
-	// only if IsWithdrawn is true, as far as they can be read.
+	// Cancelled says that the row is not wanted, or is a hold that has expired. It has no Problems, and has its other values
+	// as far as they can be read.
 	Cancelled bool
 	// IsWithdrawn says that a cell of a table calls the booking or the event off, as "Refunded" and "Draft" do.
 	IsWithdrawn bool
@@ -99,9 +99,6 @@ func (r *Reading) parse(record *record, row *Row, withContact bool) {
 	row.Unchosen = unmet >= 0
 	row.IsWithdrawn = p.isWithdrawn(unmet)
 	row.Cancelled = row.Unchosen || row.IsWithdrawn
-	if row.Unchosen && !row.IsWithdrawn {
-		return
-	}
 
 	p.checkFaults()
 	if p.hasBookings() {
