@@ -67,3 +67,14 @@ func TestPreviewPlan(t *testing.T) {
 	preview, err = s.PreviewPlan(t.Context(), file)
 	check(t, err, dems.PlanRow{Row: "B", Category: "stalls", Places: "1-10"}, preview.Plan.Rows[1])
 }
+
+func TestPreviewsAskForTheEncoding(t *testing.T) {
+	s, _ := startWithEvent(t, nil)
+
+	preview, err := s.PreviewImport(t.Context(), &client.Spreadsheet{Content: []byte("Date,Title\n2031-03-04,L\x8ea\n")})
+	check(t, err, "", preview.Plan)
+	check(t, nil, client.ImportOption{Name: "encoding", Value: "macintosh"}, preview.Questions[0].Answers[1].Options[0])
+
+	hall, err := s.PreviewPlan(t.Context(), &client.PlanFile{Content: []byte("section,row,place\nC\x99t\x8e,A,1-3\n")})
+	check(t, err, "encoding", hall.Questions[0].ID)
+}

@@ -399,6 +399,7 @@ func TestAdviceLosesNoTypesAndNoGuests(t *testing.T) {
 
 	const line = "import - --set event=" + pan + " --set category=" + panCategory
 	const ownRow = "give each type its own row"
+	advisesIgnoring := regexp.MustCompile(`(?m)^  (advised|demsctl|--).*=ignore`) // an answer, a command or a needed flag
 	b := newPan(t)
 	for list, want := range map[string][]string{
 		"Customer,Type,Quantity\n301,Child,1": {"companions, ticketType or ignore", "--column 'Type=ticketType'\n", "1 of 1 rows would be imported"},
@@ -414,7 +415,7 @@ func TestAdviceLosesNoTypesAndNoGuests(t *testing.T) {
 		"Customer,orderID,Ticket Type\n,a,Adult\n1,a,Child":       {"0 of 2 rows would be imported", "row 3: these seats are booked together with those of row 2"},
 	} {
 		for _, user := range []string{"TORM0001", "MTLM0001"} {
-			if text := b.as(user).says(cli.ExitUsage, line, list, want...); strings.Contains(text, "=ignore") {
+			if text := b.as(user).says(cli.ExitUsage, line, list, want...); advisesIgnoring.MatchString(text) {
 				t.Errorf("the advice for %q leaves out a column:\n%s", list, text)
 			}
 		}
