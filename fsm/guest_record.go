@@ -119,22 +119,19 @@ func (m *Machine) ensureGuestSecret() {
 	m.common.add(m.guestRecords.secretHash())
 }
 
-// noteIfLeft marks the customer of g, whose tickets have just been removed, if she has no other ticket of the event. It
-// does the same for the order of g.
+// noteIfLeft marks the order of g, whose tickets have just been removed. It also marks the customer, if she has no other
+// ticket of the event.
 func (m *Machine) noteIfLeft(g *seatGroup) {
 	if !feature.Has(m.Level(), feature.GuestRecords) {
 		return
 	}
 
 	c := m.customers.at(m.customerOf(g.seat))
-	kept := c.bookedGroups(g.event)
-	if len(kept) == 0 {
+	if !c.hasBooked(g.event) {
 		m.markGuest(g.event, guestMark{kind: cluster.GuestLeft, key: dems.GuestKey(c.id.Fingerprint())})
 	}
-
-	isOfOrder := func(other seatGroup) bool { return other.inOrder && other.owner == g.owner }
-	if g.inOrder && !slices.ContainsFunc(kept, isOfOrder) {
-		key := dems.OrderKey{Customer: c.id, ID: m.orderOf(g.seat).id}
+	if o := m.orderOf(g.seat); o != nil {
+		key := dems.OrderKey{Customer: c.id, ID: o.id}
 		m.markGuest(g.event, guestMark{kind: cluster.GuestLeft, key: dems.GuestKey(key.Fingerprint())})
 	}
 }

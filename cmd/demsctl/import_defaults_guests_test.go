@@ -181,3 +181,30 @@ func TestOtherColumnsAskAlsoInAnotherCity(t *testing.T) {
 		b.wantGalaSeats(1)
 	}
 }
+
+func TestRefundedRowCancelsNoOtherTicketOfItsOrder(t *testing.T) {
+	t.Parallel()
+	const heading, cancel = "Customer,Order ID,Status\n", importGuests + " --cancelled cancel"
+	b := withGala(newRealBoxOffice(t))
+	b.run(cli.ExitDone, importGuests, heading+strings.Repeat("ann,o1,Paid\n", 3))
+
+	b.says(cli.ExitUsage, cancel, heading+"ann,o1,Refunded\n", "--cancelled keep")
+	for range 2 {
+		b.run(cli.ExitDone, cancel+" --only Status=Paid", heading+"ann,o1,Paid\nann,o1,Checked in\nann,o1,Refunded\n")
+		b.wantGalaSeats(2)
+	}
+}
+
+func TestCancelledTicketOfAnOrderDoesNotComeBack(t *testing.T) {
+	t.Parallel()
+	const list = "Customer,Order ID,Category\nann,o1,stalls\nann,o1,balcony\nann,o2,stalls\n"
+
+	for _, b := range []*boxOffice{newBoxOfficeAtTheFloor(t), newRealBoxOffice(t)} {
+		withGala(b).run(cli.ExitDone, "event add "+gala+" --categories stalls=5,balcony=4", "")
+		b.run(cli.ExitDone, importGuests, list)
+		for _, ticket := range []string{"2", "3"} {
+			b.run(cli.ExitDone, "ticket cancel "+ticket, "")
+		}
+		b.says(cli.ExitDone, importGuests+" -o json", list, `"booked":0`, `"left":3`)
+	}
+}

@@ -65,3 +65,14 @@ func TestFindAccounts(t *testing.T) {
 	s.expect(400, findAccounts, strings.Repeat("bob@example.org\n", 1001), "malformed_request")
 	s.expect(400, findAccounts, "Mark Lee\n", "malformed_request", lacks("Mark"))
 }
+
+func TestConfirmationCancelsOnlyThePreviewedTicket(t *testing.T) {
+	const refunded, booking = "Customer,Status\nann,Refunded\n", `"customerID":"TORC:ann","eventType":"seminar","eventID":"TOR:hamlet"}`
+	s := newSiteWithAccount(t, "TORC:zoe")
+	s.expectSuccess(`{"op":"bookEvent",` + booking)
+	confirm := s.requestAfterPreview(toHamlet+"&cancelled=cancel", refunded, `"op":"cancelTicket"`)
+
+	s.expectSuccess(`{"op":"cancelEvent",`+booking, `{"op":"bookEvent",`+booking)
+	s.expect(412, confirm, refunded)
+	s.expect(200, s.requestAfterPreview(toHamlet+"&cancelled=cancel", refunded), refunded, `"removed":1`)
+}

@@ -35,18 +35,27 @@ func (p *Plan) matchPeople(ctx context.Context, cluster Cluster) error {
 		return err
 	}
 
+	var open []*eventGuests
+	var absent []dems.UserID
 	for _, e := range p.roster.events {
 		p.findAbsent(e, accounts)
 		if slices.ContainsFunc(e.guests, (*listedGuest).isOpen) {
-			if err := p.readContacts(ctx, cluster, slices.Clone(e.absent)); err != nil {
-				return err
-			}
-			p.matchIdentical(e)
-			if err := p.settleDoubts(ctx, cluster, e); err != nil {
-				return err
-			}
-			p.useAccounts(e, accounts)
+			open = append(open, e)
+			absent = append(absent, e.absent...)
 		}
+	}
+	if err := p.readContacts(ctx, cluster, absent); err != nil {
+		return err
+	}
+
+	for _, e := range open {
+		p.matchIdentical(e)
+	}
+	if err := p.settleDoubts(ctx, cluster, open); err != nil {
+		return err
+	}
+	for _, e := range p.roster.events {
+		p.useAccounts(e, accounts)
 		p.noteAbsent(e)
 	}
 

@@ -18,8 +18,25 @@ type withdrawnRow struct {
 	guest
 	dems.Party
 
+	written orderAt          // as the row has it
 	tickets []answeredTicket // that stand for the row
 }
+
+// orderAt is the seats that one order of a guest has at an event. Without an order ID, it is those outside orders.
+type orderAt struct {
+	guest
+	orderID string
+}
+
+// seeUnchosen notes a booking row that --only leaves out, although nothing calls it off. If it belongs to an order, it may
+// have a ticket there.
+func (p *Plan) seeUnchosen(row *sheet.Row) {
+	if c := &row.Command; c.OrderID != "" {
+		p.unchosenSeats[orderAt{guest{c.Event, c.Customer}, c.OrderID}] += countSeats(c.Seats, c.Places, c.TicketTypes)
+	}
+}
+
+func (w *withdrawnRow) seats() int { return countSeats(w.Seats, w.Places, w.TicketTypes) }
 
 // seeWithdrawn notes a booking row that is called off. Its event and its customer must be known.
 func (p *Plan) seeWithdrawn(row *sheet.Row) {
@@ -29,6 +46,10 @@ func (p *Plan) seeWithdrawn(row *sheet.Row) {
 	}
 
 	w := &withdrawnRow{guestRow: guestRow{row.Location, row.Index}, guest: g, Party: row.Command.Party}
+	w.written = orderAt{guest{row.Command.Event, g.customer}, w.OrderID}
+	if p.roster != nil {
+		w.written.customer = p.roster.byRow[row.Index].written
+	}
 	if row.LacksOrder {
 		w.OrderID = ""
 	}
@@ -64,17 +85,25 @@ func (p *Plan) compareWithdrawn(ctx context.Context, cluster Cluster) error {
 	}
 
 	wanted := p.partiesOf(tickets)
+	withdrawn := make(map[orderAt]int)
 	for _, w := range p.calledOff {
-		w.tickets = p.ticketsOf(w, tickets[w.guest], wanted[w.guest])
-		tickets[w.guest] = slices.DeleteFunc(tickets[w.guest], func(t answeredTicket) bool { return slices.Contains(w.tickets, t) })
+		withdrawn[orderAt{w.guest, w.OrderID}] += w.seats()
+	}
 
-		if len(w.tickets) > 0 && p.options.Cancelled == "" {
-			p.reject(w.index, &sheet.Problem{
-				Location: w.location, Value: w.customer.String(), Kind: "cancelled booking",
-				Cause:   "the row is cancelled, but its guest still has a ticket that admits",
-				Answers: []sheet.Flag{cancelTicketsFlag, keepTicketsFlag},
-			})
+	for _, w := range p.calledOff {
+		surplus, candidates := p.surplusOf(w, tickets[w.guest], wanted[w.guest])
+		if surplus <= 0 {
+			continue
 		}
+
+		// A row that says nothing about its seats stands for the guest's whole booking.
+		if w.Party == (dems.Party{}) && surplus == len(candidates) {
+			w.tickets = candidates
+		} else if surplus <= withdrawn[orderAt{w.guest, w.OrderID}] {
+			w.tickets = w.choose(candidates, surplus)
+		}
+		tickets[w.guest] = slices.DeleteFunc(tickets[w.guest], func(t answeredTicket) bool { return slices.Contains(w.tickets, t) })
+		p.askAboutTickets(w, surplus > withdrawn[orderAt{w.guest, w.OrderID}] && len(w.tickets) == 0)
 	}
 
 	p.calledOff = slices.DeleteFunc(p.calledOff, func(w *withdrawnRow) bool { return len(w.tickets) == 0 || p.options.Cancelled != Cancel })
@@ -98,51 +127,54 @@ func (p *Plan) partiesOf(tickets map[guest][]answeredTicket) map[guest][]*party 
 	return parties
 }
 
-func (p *Plan) eventOfPart(part Part) dems.EventKey {
-	if w := p.wishes[part.Index]; w != nil {
-		return w.key
+// askAboutTickets asks about the tickets of w, unless the options have the answer. isUnclear says that the guest has
+// tickets for which the file has no rows at all, so that it is unknown whether w has been cancelled before.
+func (p *Plan) askAboutTickets(w *withdrawnRow, isUnclear bool) {
+	problem := &sheet.Problem{Location: w.location, Value: w.customer.String()}
+	switch {
+	case isUnclear && p.options.Cancelled != KeepCancelled:
+		problem.Cause = "the row is cancelled, but its guest has more tickets than the file accounts for; list all seats of the " +
+			"booking, or cancel the ticket yourself"
+		problem.Answers = []sheet.Flag{keepTicketsFlag}
+	case len(w.tickets) > 0 && p.options.Cancelled == "":
+		problem.Cause = "the row is cancelled, but its guest still has a ticket that admits"
+		problem.Answers = []sheet.Flag{cancelTicketsFlag, keepTicketsFlag}
+	default:
+		return
 	}
-	return part.Event
+	p.reject(w.index, problem)
 }
 
-// ticketsOf returns those of the guest's tickets that stand for w. It leaves enough for parties, the guest's other rows.
-func (p *Plan) ticketsOf(w *withdrawnRow, tickets []answeredTicket, parties []*party) []answeredTicket {
+// surplusOf returns those of the guest's tickets that are in the order of w, and how many of them no other row wants.
+// parties are the guest's other rows.
+func (p *Plan) surplusOf(w *withdrawnRow, tickets []answeredTicket, parties []*party) (surplus int, candidates []answeredTicket) {
 	// A row without an order is not about the orders that the guest has placed in the shop.
-	isImplied := func(orderID string) bool { return orderID == "" || sheet.IsImpliedOrder(orderID, w.event) }
-	tickets = slices.DeleteFunc(slices.Clone(tickets), func(t answeredTicket) bool {
-		return t.OrderID != w.OrderID && (w.OrderID != "" || !isImplied(t.OrderID))
+	candidates = slices.DeleteFunc(slices.Clone(tickets), func(t answeredTicket) bool {
+		return t.OrderID != w.OrderID && (w.OrderID != "" || !sheet.IsImpliedOrder(t.OrderID, w.event))
 	})
-
-	surplus := len(tickets)
 	parties = slices.DeleteFunc(slices.Clone(parties), func(o *party) bool { return o.orderID != w.OrderID && (w.OrderID != "" || !o.isImplied) })
+	if len(parties) == 0 && w.OrderID == "" && p.stateOf(w.guest).answered { // another row says that she is coming
+		return 0, nil
+	}
+
+	surplus = len(candidates)
 	for _, o := range parties {
-		for _, part := range o.parts {
-			if p.eventOfPart(part) == w.event {
-				surplus -= max(int(part.Seats), part.Places.Len(), part.TicketTypes.Len(), 1)
-			}
-		}
+		surplus -= p.seatsOfParty(o, w.event)
 	}
-
-	switch {
-	case len(parties) == 0 && w.OrderID == "" && p.stateOf(w.guest).answered: // another row says that she is coming
-		return nil
-	case len(parties) == 0 && w.Category == "" && w.Ticket == 0 && w.Places == "":
-		return tickets
-	case surplus <= 0:
-		return nil
+	for _, o := range parties {
+		o.isShrunk = o.isShrunk || surplus > 0
 	}
+	return surplus - p.unchosenSeats[w.written], candidates
+}
 
-	tickets = slices.DeleteFunc(tickets, func(t answeredTicket) bool { return !w.describes(t) })
+// choose returns those of candidates that stand for w, up to most.
+func (w *withdrawnRow) choose(candidates []answeredTicket, most int) []answeredTicket {
+	tickets := slices.DeleteFunc(candidates, func(t answeredTicket) bool { return !w.describes(t) })
 	slices.Reverse(tickets) // without other signs, the last rows have the newest tickets
 	if at := slices.IndexFunc(tickets, func(t answeredTicket) bool { return t.Number == w.Ticket }); at >= 0 {
 		tickets[0], tickets[at] = tickets[at], tickets[0]
 	}
-	tickets = tickets[:min(len(tickets), surplus, max(int(w.Count()), w.Places.Len(), w.TicketTypes.Len()))]
-
-	for _, o := range parties {
-		o.isShrunk = o.isShrunk || len(tickets) > 0
-	}
-	return tickets
+	return tickets[:min(len(tickets), most, w.seats())]
 }
 
 // describes reports whether t has the category, the seat number and the ticket type of w, as far as w has them.

@@ -203,7 +203,7 @@ func (p *Plan) keepOwnChanges(g *listedGuest) {
 	case isAccount, g.stored == nil && g.isErased:
 		g.Contact = sheet.Contact{}
 	case g.stored == nil || mayReplace:
-	case g.isBorrowed && (g.source == sheet.PersonHash || !isStranger(g.Contact, g.stored)):
+	case g.isBorrowed:
 		g.Contact = sheet.Contact{}
 	case g.NameIsInID && g.AddressIsInID, g.NameIsInID && !g.setsAddress(), g.AddressIsInID && !g.setsName():
 		if g.changesContact() && (g.setsAddress() || fold(g.Name) != fold(g.stored.Name)) {
@@ -295,17 +295,12 @@ func (p *Plan) askAboutConflicts() {
 		problem := &sheet.Problem{Value: g.customer.String(), Kind: string(g.conflict), Answers: []sheet.Flag{applyFlag, keepFlag}}
 		switch {
 		case g.conflict == OtherBookings:
-			problem.Cause = "this ID has bookings that are not in the file, and news about them would go to this row's address"
+			problem.Cause = "this ID has bookings that are not in the file, and news about them would go to this row's address; " +
+				"if the row is another person, give it another ID"
 		case isStranger(g.Contact, g.stored):
-			problem.Kind = "stranger"
-			problem.Cause = "this ID belongs to somebody with another name and another address"
-			problem.Answers = []sheet.Flag{replaceFlag, keepFlag}
+			problem = p.strangerProblem(g, replaceFlag, keepFlag)
 		default:
-			problem.Cause = "this ID already has a contact with another name or address"
-		}
-		problem.Cause += "; if the row is another person, give it another ID"
-		if byPeople := p.reading.ByPeople(); byPeople != nil && problem.Kind == "stranger" {
-			problem.Answers = append(problem.Answers, *byPeople)
+			problem.Cause = "this ID already has a contact with another name or address; if the row is another person, give it another ID"
 		}
 		p.askAbout(g, problem)
 	}

@@ -46,24 +46,34 @@ type doubt struct {
 	reason    string // completes "this row ... CUSTOMER"
 }
 
-// settleDoubts asks about the guests of e who may be absent ones, or applies --similar.
-func (p *Plan) settleDoubts(ctx context.Context, cluster Cluster, e *eventGuests) error {
+// settleDoubts asks about the guests of events who may be absent ones, or applies --similar.
+func (p *Plan) settleDoubts(ctx context.Context, cluster Cluster, events []*eventGuests) error {
 	if p.options.Similar == Add {
 		return nil
 	}
 
-	doubts := p.findResembling(e)
-	if err := p.findAliases(ctx, cluster, e, doubts); err != nil {
+	for _, e := range events {
+		p.findResembling(e)
+	}
+	if err := p.findAliases(ctx, cluster, events); err != nil {
 		return err
 	}
-	p.findIndistinct(e, doubts)
+	for _, e := range events {
+		p.findIndistinct(e)
+		p.applySimilar(e)
+	}
+	return nil
+}
 
+// applySimilar decides the doubts of e, or asks about them.
+func (p *Plan) applySimilar(e *eventGuests) {
 	rivals := make(map[dems.UserID]int)
-	for _, d := range doubts {
+	for _, d := range e.doubts {
 		rivals[d.customers[0]]++
 	}
+
 	for _, g := range e.guests {
-		d, isInDoubt := doubts[g]
+		d, isInDoubt := e.doubts[g]
 		if !isInDoubt {
 			continue
 		}
@@ -76,20 +86,21 @@ func (p *Plan) settleDoubts(ctx context.Context, cluster Cluster, e *eventGuests
 			p.askWhetherSame(g, d, isClear)
 		}
 	}
-	return nil
+	e.doubts = nil
 }
 
-// findResembling returns the doubts about the guests of e who have the number, the name or the address of an absent guest.
-func (p *Plan) findResembling(e *eventGuests) map[*listedGuest]doubt {
+// findResembling sets e.doubts to those about the guests of e who have the number, the name or the address of an absent guest.
+func (p *Plan) findResembling(e *eventGuests) {
 	doubts := make(map[*listedGuest]doubt)
+	e.doubts = doubts
 	absent := p.indexAbsent(e)
-	isOldList := slices.ContainsFunc(e.guests, func(g *listedGuest) bool { return g.source == sheet.OthersNumber && g.customer == g.written })
+	isProven := slices.ContainsFunc(e.guests, func(g *listedGuest) bool { return g.source == sheet.OthersNumber && g.customer == g.written })
 
 	for _, g := range e.guests {
 		if !g.isOpen() {
 			continue
 		}
-		if p.mayBeNumberOf(g, isOldList) {
+		if p.mayBeNumberOf(g, e, isProven) {
 			doubts[g] = doubt{[]dems.UserID{g.written}, "has the number of"}
 			continue
 		}
@@ -110,40 +121,49 @@ func (p *Plan) findResembling(e *eventGuests) map[*listedGuest]doubt {
 			}
 		}
 	}
-	return doubts
 }
 
-// findAliases adds the doubts about the guests of e whom other columns would give the ID of an absent guest, or of one
-// who has left. If several rows have that alias, the first has got the seat.
-func (p *Plan) findAliases(ctx context.Context, cluster Cluster, e *eventGuests, doubts map[*listedGuest]doubt) error {
-	const sampleRows = 100
+// findAliases adds the doubts about the guests whom other columns would give the ID of an absent guest, or of one who has
+// left. If several rows have that alias, the first has got the seat.
+func (p *Plan) findAliases(ctx context.Context, cluster Cluster, events []*eventGuests) error {
+	const sampleRows = 20 // of each event
 
-	var rows []int
-	for _, g := range e.guests {
-		if _, isInDoubt := doubts[g]; g.isOpen() && !isInDoubt {
-			rows = append(rows, g.first.index)
+	var rows, sample []int
+	byKey := make(map[dems.EventKey]*eventGuests)
+	for _, e := range events {
+		if !p.mayHaveAliases(e) {
+			continue
 		}
-	}
-	if len(rows) == 0 || !p.mayHaveAliases(e) {
-		return nil
+
+		byKey[e.key] = e
+		before := len(rows)
+		for _, g := range e.guests {
+			if _, isInDoubt := e.doubts[g]; g.isOpen() && !isInDoubt {
+				rows = append(rows, g.first.index)
+			}
+		}
+		for i := before; i < len(rows); i += 1 + (len(rows)-before)/sampleRows {
+			sample = append(sample, rows[i])
+		}
 	}
 
 	// Each row has dozens of aliases, so only a sample shows which columns have been used.
-	found, err := p.knownAliases(ctx, cluster, e, rows[:min(len(rows), sampleRows)], nil)
-	if len(found) > 0 && len(rows) > sampleRows {
+	found, err := p.knownAliases(ctx, cluster, sample, nil)
+	if len(found) > 0 && len(rows) > len(sample) {
 		ways := make(map[int]bool)
 		for _, alias := range found {
 			ways[alias.Way] = true
 		}
-		found, err = p.knownAliases(ctx, cluster, e, rows, ways)
+		found, err = p.knownAliases(ctx, cluster, rows, ways)
 	}
 
-	taken := doubtedCustomers(doubts)
+	taken := doubtedGuests(events...)
 	for _, alias := range found {
 		g := p.roster.byRow[alias.Row]
-		if _, isInDoubt := doubts[g]; !isInDoubt && !taken[alias.Customer] && !isStranger(g.Contact, p.roster.contacts[alias.Customer]) {
+		doubts, other := byKey[g.event].doubts, guest{g.event, alias.Customer}
+		if _, isInDoubt := doubts[g]; !isInDoubt && !taken[other] && !isStranger(g.Contact, p.roster.contacts[alias.Customer]) {
 			doubts[g] = doubt{[]dems.UserID{alias.Customer}, "would, by other columns, have the ID of"}
-			taken[alias.Customer] = true
+			taken[other] = true
 		}
 	}
 	return err
@@ -151,6 +171,9 @@ func (p *Plan) findAliases(ctx context.Context, cluster Cluster, e *eventGuests,
 
 // mayHaveAliases reports whether the event of e may have imported guests whom no row stands for.
 func (p *Plan) mayHaveAliases(e *eventGuests) bool {
+	if !p.options.User.IsManager() { // only managers can key them
+		return false
+	}
 	if !p.manages(e.key.ID.City) { // its guests cannot be listed
 		return e.key.Valid() && !p.wasImported(e) && e.guests[0].source != sheet.WrittenID
 	}
@@ -160,17 +183,19 @@ func (p *Plan) mayHaveAliases(e *eventGuests) bool {
 	return slices.ContainsFunc(e.absent, mayBeImported) || someHaveLeft && !p.wasImported(e)
 }
 
-// knownAliases returns those aliases of rows that the event of e knows, and that no row stands for. rows and ways are as in
-// sheet.Reading.Aliases.
-func (p *Plan) knownAliases(ctx context.Context, cluster Cluster, e *eventGuests, rows []int, ways map[int]bool) ([]sheet.Alias, error) {
+// knownAliases returns those aliases of the rows with the indexes in rows that their events know, and that no row stands
+// for. ways is as in sheet.Reading.Aliases.
+func (p *Plan) knownAliases(ctx context.Context, cluster Cluster, rows []int, ways map[int]bool) ([]sheet.Alias, error) {
+	slices.Sort(rows)
 	written, err := p.reading.Aliases(rows, ways)
 	if err != nil {
 		return nil, err
 	}
+	guestOf := func(alias sheet.Alias) guest { return guest{p.roster.byRow[alias.Row].event, alias.Customer} }
 
 	hashes := make([]uint64, len(written))
 	for i, alias := range written {
-		hashes[i] = sheet.GuestHash(alias.Customer, alias.Source, e.key)
+		hashes[i] = sheet.GuestHash(alias.Customer, alias.Source, guestOf(alias).event)
 	}
 	keyed, err := p.keyHashes(ctx, cluster, hashes)
 	if err != nil {
@@ -180,31 +205,30 @@ func (p *Plan) knownAliases(ctx context.Context, cluster Cluster, e *eventGuests
 	var aliases []sheet.Alias
 	var candidates []guest
 	for i, alias := range written {
-		customers := []dems.UserID{sheet.GeneratedID(alias.Customer.City, keyed[i])}
-		if alias.Source == sheet.PersonHash || p.isInherited(e.key) {
-			customers = append(customers, alias.Customer, sheet.GeneratedID(alias.Customer.City, hashes[i]))
+		customers := []dems.UserID{sheet.GeneratedID(alias.Customer.City, keyed[i]), sheet.GeneratedID(alias.Customer.City, hashes[i])}
+		if alias.Source == sheet.OthersNumber && p.isInherited(guestOf(alias).event) {
+			customers = append(customers, alias.Customer)
 		}
 		for _, alias.Customer = range customers {
-			aliases = append(aliases, alias)
-			candidates = append(candidates, guest{e.key, alias.Customer})
+			if g := guestOf(alias); p.isKnown(g) || !p.manages(g.event.ID.City) {
+				aliases = append(aliases, alias)
+				candidates = append(candidates, g)
+			}
 		}
 	}
 
 	err = p.lookUp(ctx, cluster, candidates)
-	return slices.DeleteFunc(aliases, func(alias sheet.Alias) bool {
-		at := guest{e.key, alias.Customer}
-		return !p.isKnown(at) || p.stateOf(at).claimed
-	}), err
+	return slices.DeleteFunc(aliases, func(alias sheet.Alias) bool { return !p.isKnown(guestOf(alias)) || p.stateOf(guestOf(alias)).claimed }), err
 }
 
 // findIndistinct adds the doubts about the guests of e who cannot be told from an absent imported guest, because one of
-// the two lacks a name or an address. That needs a sign that the file is a new version of that guest's list: it has other
-// imported guests, or exactly one new row for each absent guest.
-func (p *Plan) findIndistinct(e *eventGuests, doubts map[*listedGuest]doubt) {
-	taken := doubtedCustomers(doubts)
+// the two lacks a name or an address. If the absent guests have contacts, that also needs a sign that the file is a
+// new version of their list: it has other imported guests, or exactly one new row for each absent guest.
+func (p *Plan) findIndistinct(e *eventGuests) {
+	doubts, taken := e.doubts, doubtedGuests(e)
 	var unexplained, vague []dems.UserID
 	for _, customer := range e.absent {
-		if !sheet.IsGenerated(customer) || taken[customer] || !p.stateOf(guest{e.key, customer}).booked {
+		if !sheet.IsGenerated(customer) || taken[guest{e.key, customer}] || !p.stateOf(guest{e.key, customer}).booked {
 			continue
 		}
 		unexplained = append(unexplained, customer)
@@ -222,7 +246,8 @@ func (p *Plan) findIndistinct(e *eventGuests, doubts map[*listedGuest]doubt) {
 		_, isInDoubt := doubts[g]
 		return !g.isOpen() || isInDoubt || len(g.rows) == 0 || g.source == sheet.WrittenID || g.source == sheet.OthersNumber && wasImported
 	})
-	if !wasImported && len(added) != len(unexplained) {
+	lacksContact := func(customer dems.UserID) bool { return p.roster.contacts[customer] == nil }
+	if !wasImported && len(added) != len(unexplained) && !slices.ContainsFunc(vague, lacksContact) {
 		return
 	}
 
@@ -237,12 +262,15 @@ func (p *Plan) findIndistinct(e *eventGuests, doubts map[*listedGuest]doubt) {
 	}
 }
 
-func doubtedCustomers(doubts map[*listedGuest]doubt) map[dems.UserID]bool {
-	customers := make(map[dems.UserID]bool)
-	for _, d := range doubts {
-		customers[d.customers[0]] = true
+// doubtedGuests returns the guests whom a row of events may be.
+func doubtedGuests(events ...*eventGuests) map[guest]bool {
+	guests := make(map[guest]bool)
+	for _, e := range events {
+		for _, d := range e.doubts {
+			guests[guest{e.key, d.customers[0]}] = true
+		}
 	}
-	return customers
+	return guests
 }
 
 var (

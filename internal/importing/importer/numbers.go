@@ -7,8 +7,8 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// Releases before 0.13.0 have used another system's number, such as that of an attendee, as the customer ID. So at an
-// event of that time, the customer TORC:243 may be the guest of the row with the number 243, or a customer of the shop.
+// Releases before 0.13.0 have used another system's number, such as that of an attendee, as the customer ID. So the
+// customer TORC:243 may be the guest of the row with the number 243, or a customer of the shop.
 
 // matchNumbers decides the guests whom such a release has booked. matchPeople asks about the uncertain ones.
 func (p *Plan) matchNumbers(ctx context.Context, cluster Cluster) error {
@@ -26,10 +26,8 @@ func (p *Plan) matchNumbers(ctx context.Context, cluster Cluster) error {
 	}
 
 	for _, e := range p.roster.events {
-		isOldList := p.wasImportedByNumber(e)
+		e.hasOldNumbers = p.wasImportedByNumber(e)
 		for _, g := range e.guests {
-			// Such a release has not seen the rows that were added after it.
-			isOldList = isOldList && !sheet.IsGenerated(g.customer)
 			if !g.isOpen() || !p.hasBookedNumber(g) {
 				continue
 			}
@@ -39,7 +37,7 @@ func (p *Plan) matchNumbers(ctx context.Context, cluster Cluster) error {
 				if g.resembles(stored) {
 					p.claimGuest(g, g.written)
 				}
-			case isOldList && !(p.storesContacts() && g.hasContact() && p.stateOf(guest{g.event, g.written}).booked):
+			case e.hasOldNumbers && p.isInherited(e.key) && !(p.storesContacts() && g.hasContact() && p.stateOf(guest{g.event, g.written}).booked):
 				p.claimGuest(g, g.written) // with a contact, a mistake would give this guest the tickets of another
 			}
 		}
@@ -50,29 +48,34 @@ func (p *Plan) matchNumbers(ctx context.Context, cluster Cluster) error {
 // hasBookedNumber reports whether the customer with the number of g may be the guest of g.
 func (p *Plan) hasBookedNumber(g *listedGuest) bool {
 	number := guest{g.event, g.written}
-	return g.source == sheet.OthersNumber && p.isInherited(g.event) && p.isKnown(number) && p.mayClaim(g, g.written)
+	return g.source == sheet.OthersNumber && p.isKnown(number) && p.mayClaim(g, g.written)
 }
 
-// wasImportedByNumber reports whether the first of the guests of e, or half of them, have bookings under their numbers.
+// wasImportedByNumber reports whether half of the guests of e are known under their numbers, or the two at either end of
+// the list. At a new event, which can have such guests from an export, one guest is not enough.
 func (p *Plan) wasImportedByNumber(e *eventGuests) bool {
-	coming, booked := 0, 0
+	var isKnown []bool
+	known := 0
 	for _, g := range e.guests {
-		isBooked := p.hasBookedNumber(g) || g.customer == g.written
-		if isBooked && coming == 0 {
-			return true
+		hasNumber := p.hasBookedNumber(g) || g.source == sheet.OthersNumber && g.customer == g.written
+		if hasNumber {
+			known++
 		}
-		if isBooked {
-			booked++
-		}
-		if isBooked || len(g.rows) > 0 {
-			coming++
+		if hasNumber || len(g.rows) > 0 {
+			isKnown = append(isKnown, hasNumber)
 		}
 	}
-	return 2*booked >= coming
+
+	last := len(isKnown) - 1
+	if known < 2 {
+		return known == 1 && last < 2 && p.isInherited(e.key)
+	}
+	return 2*known >= len(isKnown) || isKnown[0] && isKnown[1] || isKnown[last-1] && isKnown[last]
 }
 
-// mayBeNumberOf reports whether only the user can know if the customer with the number of g is that guest. A contact
-// with another name and address shows that it is not, unless other rows of the list are booked under their numbers.
-func (p *Plan) mayBeNumberOf(g *listedGuest, isOldList bool) bool {
-	return p.hasBookedNumber(g) && (isOldList || !isStranger(g.Contact, p.roster.contacts[g.written]))
+// mayBeNumberOf reports whether only the user can know if the customer with the number of g, a guest of e, is that guest.
+// isProven says that other rows are booked under their numbers. Otherwise, a stranger's contact shows that she is not.
+func (p *Plan) mayBeNumberOf(g *listedGuest, e *eventGuests, isProven bool) bool {
+	isPlausible := (e.hasOldNumbers || p.isInherited(e.key)) && !isStranger(g.Contact, p.roster.contacts[g.written])
+	return p.hasBookedNumber(g) && (isProven || isPlausible)
 }

@@ -32,7 +32,7 @@ type party struct {
 
 	isExported bool // DEMS has written the rows, so their ticket types were valid once
 
-	isShrunk        bool // cancelled rows stand for some of the seats that the party has; see ticketsOf
+	isShrunk        bool // cancelled rows stand for some of the seats that the party has; see surplusOf
 	skipsDuplicates bool // see Options.Duplicates
 
 	isImplied bool        // the rows have no order ID, but were given one because ticket types need an order
@@ -113,6 +113,28 @@ func (p *Plan) join(row *sheet.Row) {
 	joined.parts = append(joined.parts, part)
 	joined.seconds = max(joined.seconds, command.Seconds)
 	p.orders = p.orders || key.orderID != ""
+}
+
+func (p *Plan) eventOfPart(part Part) dems.EventKey {
+	if w := p.wishes[part.Index]; w != nil {
+		return w.key
+	}
+	return part.Event
+}
+
+// seatsOfParty returns how many seats the rows of o have at event.
+func (p *Plan) seatsOfParty(o *party, event dems.EventKey) (seats int) {
+	for _, part := range o.parts {
+		if p.eventOfPart(part) == event {
+			seats += countSeats(part.Seats, part.Places, part.TicketTypes)
+		}
+	}
+	return seats
+}
+
+// countSeats returns how many seats a row with these values asks for.
+func countSeats(seats uint32, places dems.PlaceList, types dems.TicketTypes) int {
+	return max(int(seats), places.Len(), types.Len(), 1)
 }
 
 // leaveParty removes row from its party, if it has one.

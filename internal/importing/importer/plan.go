@@ -64,12 +64,13 @@ type Plan struct {
 	withdrawn withdrawals
 	location  *time.Location // of the manager's city; see onClocks
 
-	roster    *roster        // nil unless the file is a list of people; see sheet.Reading.IdentifiesPeople
-	listed    []*listedGuest // in the order of the file; nil unless contacts are stored
-	records   map[dems.EventKey]*GuestRecord
-	links     map[dems.EventKey]map[uint64]dems.UserID // see newLinks
-	calledOff []*withdrawnRow
-	retracted map[guest]guestRow // the last row in which a guest declines after having accepted
+	roster        *roster        // nil unless the file is a list of people; see sheet.Reading.IdentifiesPeople
+	listed        []*listedGuest // in the order of the file; nil unless contacts are stored
+	records       map[dems.EventKey]*GuestRecord
+	links         map[dems.EventKey]map[uint64]dems.UserID // see newLinks
+	calledOff     []*withdrawnRow
+	unchosenSeats map[orderAt]int    // see seeUnchosen
+	retracted     map[guest]guestRow // the last row in which a guest declines after having accepted
 
 	keptBytes int // of the cluster's events and seats
 
@@ -94,7 +95,7 @@ func newPlan(file *sheet.File, reading *sheet.Reading, options Options) *Plan {
 		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
 		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party), early: newEarlyRows(),
 		otherTypes: make(keyIndex[*packedEvent]), records: make(map[dems.EventKey]*GuestRecord),
-		skipped: make(map[int]*int), retracted: make(map[guest]guestRow),
+		skipped: make(map[int]*int), retracted: make(map[guest]guestRow), unchosenSeats: make(map[orderAt]int),
 		types:     ticketTypes{named: make(map[int]dems.TicketTypes), ofLines: make(map[dems.EventKey]dems.TicketTypes)},
 		withdrawn: withdrawals{events: make(map[dems.EventKey]bool), removals: make(map[int]dems.EventKey)},
 		halls: halls{
@@ -283,6 +284,8 @@ func (p *Plan) seeCancelled(row *sheet.Row) {
 	*count++
 
 	switch command := &row.Command; {
+	case !row.IsWithdrawn && command.Op == dems.BookEvent:
+		p.seeUnchosen(row)
 	case !row.IsWithdrawn:
 	case command.Op == dems.AddEvent:
 		p.seeSkippedEvent(row)

@@ -13,7 +13,7 @@ import (
 
 // GuestRecord is what an event remembers of its guests, so that a list can be imported again.
 type GuestRecord struct {
-	// Left has the fingerprints of the customers and the orders that have given up their seats. Erased has those of the
+	// Left has the fingerprints of the customers and the orders that have given up seats. Erased has those of the
 	// customers whose contacts were erased while they had seats.
 	Left, Erased map[uint64]bool
 	// Links has the customers that rows stand for, if the rows do not yield those IDs. The keys are opaque.
@@ -72,26 +72,29 @@ func (p *Plan) hasLeft(g guest) bool {
 	return record != nil && len(record.Left) > 0 && !p.stateOf(g).booked && record.Left[g.customer.Fingerprint()]
 }
 
-// hasOrderLeft reports whether the order orderID of g has given up its seats at the event of g.
-func (p *Plan) hasOrderLeft(g guest, orderID string) bool {
-	record := p.records[g.event]
-	if record == nil || len(record.Left) == 0 || p.hasOrder(g, orderID) {
+// hasOrderLeft reports whether the order of o has given up seats at event, and now has fewer there than its rows.
+func (p *Plan) hasOrderLeft(o *party, event dems.EventKey) bool {
+	record := p.records[event]
+	if record == nil || len(record.Left) == 0 || o.orderID == "" || len(o.parts) > dems.MaxSeats { // checkSize rejects that many
 		return false
 	}
-	return record.Left[dems.OrderKey{Customer: g.customer, ID: orderID}.Fingerprint()]
+
+	missing := p.seatsOfParty(o, event)
+	for _, lot := range p.seats[guest{event, o.customer}] {
+		if lot.OrderID == o.orderID {
+			missing -= int(lot.Seats)
+		}
+	}
+	return missing > 0 && record.Left[dems.OrderKey{Customer: o.customer, ID: o.orderID}.Fingerprint()]
 }
 
-// hasRowLeft reports whether the seats that row books have been given up.
+// hasRowLeft reports whether the guest of row has given up all her seats, unless the row is a new order of hers.
 func (p *Plan) hasRowLeft(row *sheet.Row) bool {
+	// The history does not show all orders, and the seats of an account may have stood for the row without being in its order.
 	g := guest{p.eventOf(row), row.Command.Customer}
-	if row.Command.OrderID == "" || row.LacksOrder {
-		return p.hasLeft(g)
-	}
-
-	// A guest who has cancelled may come back with a new order. But the history does not show all orders, and the seats of
-	// an account may have stood for the row without being in its order.
 	isBorrowed := p.roster != nil && p.roster.byRow[row.Index].isBorrowed
-	return p.hasOrderLeft(g, row.Command.OrderID) || p.hasLeft(g) && (p.isInherited(g.event) || isBorrowed)
+	isNewOrder := row.Command.OrderID != "" && !row.LacksOrder && !p.isInherited(g.event) && !isBorrowed
+	return p.hasLeft(g) && !isNewOrder
 }
 
 // isErased reports whether the contact of g was erased while g had seats, and must therefore not come back.
@@ -100,7 +103,7 @@ func (p *Plan) isErased(g guest) bool {
 	return record != nil && len(record.Erased) > 0 && p.stateOf(g).booked && record.Erased[g.customer.Fingerprint()]
 }
 
-// findLeftGuests returns the listed guests who have given up their seats, or those of one of the file's orders.
+// findLeftGuests returns the listed guests who have given up their seats.
 func (p *Plan) findLeftGuests() (left []guest) {
 	for key, record := range p.records {
 		if len(record.Left) == 0 {
@@ -112,21 +115,26 @@ func (p *Plan) findLeftGuests() (left []guest) {
 			}
 		}
 	}
+	return left
+}
 
+// findLeftOrders returns the indexes of the rows for which hasOrderLeft is true.
+func (p *Plan) findLeftOrders() map[int]bool {
+	rows := make(map[int]bool)
 	for _, o := range p.parties {
 		for _, part := range o.parts {
-			if g := (guest{p.eventOfPart(part), o.customer}); o.orderID != "" && p.hasOrderLeft(g, o.orderID) {
-				left = append(left, g)
+			if p.hasOrderLeft(o, p.eventOfPart(part)) {
+				rows[part.Index] = true
 			}
 		}
 	}
-	return left
+	return rows
 }
 
 // skipLeftGuests leaves out the rows of the guests who have given up their seats.
 func (p *Plan) skipLeftGuests(ctx context.Context, cluster Cluster) error {
-	left := p.findLeftGuests()
-	if len(left) == 0 || p.options.Rebook {
+	left, ofOrders := p.findLeftGuests(), p.findLeftOrders()
+	if len(left)+len(ofOrders) == 0 || p.options.Rebook {
 		return nil
 	}
 	if err := p.lookUp(ctx, cluster, left); err != nil { // they may have booked again
@@ -138,7 +146,7 @@ func (p *Plan) skipLeftGuests(ctx context.Context, cluster Cluster) error {
 		if err != nil {
 			return err
 		}
-		if row.Cancelled || p.invalid[row.Index] || row.Command.Op != dems.BookEvent || !p.hasRowLeft(row) {
+		if row.Cancelled || p.invalid[row.Index] || row.Command.Op != dems.BookEvent || !ofOrders[row.Index] && !p.hasRowLeft(row) {
 			continue
 		}
 

@@ -36,6 +36,9 @@ type eventGuests struct {
 	key    dems.EventKey
 	guests []*listedGuest // in the order of the file
 	absent []dems.UserID  // see findAbsent
+	doubts map[*listedGuest]doubt
+
+	hasOldNumbers bool // see wasImportedByNumber
 }
 
 // listedGuest is the rows of one event that yield the same ID.
@@ -144,7 +147,7 @@ func (p *Plan) identifyGuests(ctx context.Context, cluster Cluster) error {
 		return err
 	}
 
-	for _, decide := range []func(context.Context, Cluster) error{p.matchIDs, p.matchNumbers, p.matchPeople} {
+	for _, decide := range []func(context.Context, Cluster) error{p.matchIDs, p.matchNumbers, p.checkOwners, p.matchPeople} {
 		if err := decide(ctx, cluster); err != nil {
 			return err
 		}
@@ -327,6 +330,41 @@ func (p *Plan) matchIDs(ctx context.Context, cluster Cluster) error {
 	return nil
 }
 
+// checkOwners asks about the rows whose ID or number belongs to somebody with another name and address, if that would get
+// the row skipped, or that person's ticket cancelled. compareContacts checks the rows that are booked under their own IDs.
+func (p *Plan) checkOwners(ctx context.Context, cluster Cluster) error {
+	var guests []*listedGuest
+	var customers []dems.UserID
+	for g := range p.roster.all() {
+		if g.isOpen() || g.source == sheet.PersonHash || g.Address.Typed == "" || p.options.Similar == Update {
+			continue
+		}
+		if isComing := len(g.rows) > 0; isComing == p.hasLeft(guest{g.event, g.customer}) || isComing && g.isBorrowed {
+			guests = append(guests, g)
+			customers = append(customers, g.customer)
+		}
+	}
+	if err := p.readContacts(ctx, cluster, customers); err != nil {
+		return err
+	}
+
+	for _, g := range guests {
+		if isStranger(g.Contact, p.roster.contacts[g.customer]) {
+			p.askAbout(g, p.strangerProblem(g, sameGuestFlag))
+		}
+	}
+	return nil
+}
+
+// strangerProblem returns the question about g, whose ID belongs to another person's contact.
+func (p *Plan) strangerProblem(g *listedGuest, answers ...sheet.Flag) *sheet.Problem {
+	if byPeople := p.reading.ByPeople(); byPeople != nil {
+		answers = append(answers, *byPeople)
+	}
+	return &sheet.Problem{Value: g.customer.String(), Kind: "stranger " + answers[0].Name, Answers: answers,
+		Cause: "this ID belongs to somebody with another name and another address; if the row is another person, give it another ID"}
+}
+
 // isKnown reports whether g has seats, or has given them up.
 func (p *Plan) isKnown(g guest) bool { return p.stateOf(g).booked || p.hasLeft(g) }
 
@@ -358,7 +396,8 @@ func (p *Plan) readContacts(ctx context.Context, cluster Cluster, customers []de
 		return isAsked || !p.options.User.IsManager()
 	})
 
-	for some := range slices.Chunk(customers, dems.MaxPage) {
+	slices.SortFunc(customers, dems.UserID.Compare)
+	for some := range slices.Chunk(slices.Compact(customers), dems.MaxPage) {
 		found, err := cluster.Contacts(ctx, some)
 		if err := cmp.Or(err, p.file.Proceed()); err != nil {
 			return err

@@ -315,13 +315,15 @@ func TestCorrectedRowAsks(t *testing.T) {
 	}
 }
 
-func TestAnotherListOfTheSameEventDoesNotAsk(t *testing.T) {
-	for _, flags := range []string{byPerson, byPerson + " contacts"} {
-		forEachLevel(t, flags, func(s story) {
-			s.imports(people+ann+bob, "", 2)
-			s.imports(people+zoe, "", 3)
-		})
-	}
+func TestAnotherListAsksOnlyIfNoContactsTellItApart(t *testing.T) {
+	forEachLevel(t, byPerson+" contacts", func(s story) {
+		s.imports(people+ann+bob, "", 2)
+		s.imports(people+zoe, "", 3)
+	})
+	forEachLevel(t, byPerson, func(s story) {
+		s.imports(people+ann+bob, "", 2)
+		s.asks(people+zoe, "", "similar=add")
+	})
 }
 
 func TestOtherColumnsBookNobodyTwice(t *testing.T) {
@@ -434,4 +436,40 @@ func TestTicketNeverGoesToAnotherPersonsContact(t *testing.T) {
 		}
 		s.imports("Customer,Name,Email\n"+rows, want, 1)
 	}
+}
+
+func TestReusedNumberNeverStandsForAnotherPerson(t *testing.T) {
+	const asksWho = "similar=update column=Attendee #=ignore"
+
+	s := newStory(t, 11, "contacts")
+	s.register("TORC:a")
+	s.imports(attendees+"1,"+zoe+"2,"+ann+"3,Cy Fox,cy@x.org\n", "", 3)
+	s.cancelFor(s.guest(2))
+
+	s.asks(attendees+"1,"+bob, "", asksWho) // an account
+	s.asks(attendees+"3,"+bob, "", asksWho) // she has left
+	s.asks("Attendee #,Name,Email,Status\n2,Bob Smyth,bob@x.org,Refunded\n", "cancelled=cancel", asksWho)
+}
+
+func TestNumbersWithoutContactsCountOnlyAsAWholeList(t *testing.T) {
+	book := func(s story, names ...string) {
+		for _, name := range names {
+			s.book(s.keys()[0], dems.UserID{City: s.keys()[0].ID.City, Role: dems.Customer, Name: name})
+		}
+	}
+
+	s := newStory(t, 10, "")
+	book(s, "1") // a customer of the shop
+	s.asks("Member ID\n1\n2\n3\n", "", sameOrOther)
+
+	s = newStory(t, 10, "")
+	book(s, "11", "12")
+	for range 2 {
+		s.imports("Member ID\n15\n14\n13\n12\n11\n", "", 5)
+	}
+
+	s = newStory(t, 11, "") // its guests have come from an export
+	book(s, "11", "12")
+	s.asks("Member ID\n11\n12\n", "", sameOrOther)
+	s.imports("Member ID\n11\n12\n", "similar=update", 2)
 }

@@ -98,13 +98,13 @@ func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
 		return err
 	}
 
+	if err := p.compareWithdrawn(ctx, cluster); err != nil {
+		return err
+	}
 	if err := p.skipLeftGuests(ctx, cluster); err != nil {
 		return err
 	}
-	if err := p.ask(ctx, cluster, p.orderQuestions()); err != nil {
-		return err
-	}
-	return p.compareWithdrawn(ctx, cluster)
+	return p.ask(ctx, cluster, p.orderQuestions())
 }
 
 // readSeats reads the booked events of the manager's city with their seats: those of all customers for a roster, and

@@ -418,6 +418,9 @@ func (l *layout) checkUnread(options *Options) {
 				*l.flag(i, colSeats, "books this many seats, including the guest's own"),
 				*l.flag(i, colCompanions, "books this many seats in addition to the guest's own"),
 			}
+			if hasQuantity { // the first answer is the likelier one
+				slices.Reverse(answers)
+			}
 		case objects:
 			answers = []Flag{*l.flag(i, colStatus, "books only the rows that say yes in this column")}
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // earlierCancellations returns the fingerprints of the customers who gave up a ticket of event below feature level 11, and
-// of the orders that dropped event, as far as the history still shows them.
+// of their orders, as far as the history still shows them.
 // It may return later ones too, and customers who still have other tickets.
 func (s *session) earlierCancellations(ctx context.Context, event dems.EventKey) ([]dems.GuestKey, error) {
 	filter := dems.ChangeFilter{Type: event.Type, TypeName: event.TypeName, ID: event.ID}
@@ -55,7 +55,8 @@ type cancellations struct {
 
 // add examines the next change that concerns the event.
 func (c *cancellations) add(change *dems.Change) {
-	customer, isOfEvent := change.Customer, change.Event == c.event
+	customer, orderID := change.Customer, change.OrderID
+	isOfEvent := change.Event == c.event
 	dropsEvent := slices.ContainsFunc(change.Dropped, func(item dems.Item) bool { return item.Event == c.event })
 
 	var hasLeft bool
@@ -70,7 +71,8 @@ func (c *cancellations) add(change *dems.Change) {
 		hasLeft = change.OldEvent == c.event
 	case dems.ReplaceTicket:
 		if old := change.Replaced; old != nil && old.Customer != customer {
-			customer, hasLeft = old.Customer, isOfEvent
+			customer, orderID = old.Customer, old.OrderID
+			hasLeft = isOfEvent
 		}
 	case dems.CancelOrder:
 		hasLeft = dropsEvent && change.Outcome == dems.Cancelled
@@ -88,7 +90,7 @@ func (c *cancellations) add(change *dems.Change) {
 	if hasLeft {
 		c.left = append(c.left, dems.GuestKey(customer.Fingerprint()))
 	}
-	if hasLeft && (change.Op == dems.CancelOrder || change.Op == dems.PutOrder) {
-		c.left = append(c.left, dems.GuestKey(dems.OrderKey{Customer: customer, ID: change.OrderID}.Fingerprint()))
+	if hasLeft && orderID != "" {
+		c.left = append(c.left, dems.GuestKey(dems.OrderKey{Customer: customer, ID: orderID}.Fingerprint()))
 	}
 }

@@ -163,6 +163,9 @@ func (r *recorder) Planned(step importer.Step) error {
 		fmt.Fprintf(r.digest, "%s %d %q%s%s\n", item.Event, item.Seats, item.Category, item.Places, string(item.TicketTypes))
 	}
 	fmt.Fprint(r.digest, step.Command.Places)
+	if step.Expected == dems.Cancelled {
+		fmt.Fprintln(r.digest, " ticket", step.Command.Ticket)
+	}
 	if revision := step.Command.If.Revision; revision != 0 { // a retry must send the same command with the same key
 		fmt.Fprintf(r.digest, " if %d\n", revision)
 	}
