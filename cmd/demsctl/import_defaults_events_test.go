@@ -99,6 +99,37 @@ func TestCancelledShowAsks(t *testing.T) {
 	b.says(cli.ExitDone, importShows, cancelled, "1 unchanged")
 }
 
+func TestShowThatIsNotOnSaleAsks(t *testing.T) {
+	t.Parallel()
+	const programme = "Date,Time,Title,On sale\n2098-03-04,19:00,Jazz,"
+	b := newRealBoxOffice(t)
+	b.run(cli.ExitDone, importShows, programme+"yes")
+	b.run(cli.ExitDone, "book --customer TORC:ann "+b.eventKeys()[0], "")
+
+	b.asksAboutEvents(importShows, "Date,Title,Status\nTBA,Jazz,Postponed", "row 2", "--cancelled keep")
+	question := b.asksAboutEvents(importShows+" --cancelled cancel", programme+"no", "row 2", "--cancelled keep")
+	b.run(cli.ExitDone, regexp.MustCompile(`event add \S+ --closes `).FindString(question)+"2020-01-01T00:00:00Z", "")
+	b.says(cli.ExitDone, importShows+" --cancelled keep -o json", programme+"no", `"cancelled":1`)
+	b.says(cli.ExitDone, "export bookings", "", "TORC:ann")
+}
+
+func TestImportMasksPhonesInUnexpectedColumns(t *testing.T) {
+	t.Parallel()
+	b := newRealBoxOffice(t)
+	b.run(cli.ExitDone, "event add seminar/TORE040398 --capacity 9", "")
+
+	for _, table := range []string{
+		"event,customer,Status\nseminar/TORE040398,1,Paid\nseminar/TORE040398,2,call 06 12 34 56 78",
+		"event,customer,Nombre\nseminar/TORE040398,1,2\nseminar/TORE040398,2,0612345678",
+		"Date,Title,Info,Contact\n2098-03-04,Jazz,tel0612345678,jo@example.org",
+	} {
+		stdout, stderr := b.run(cli.ExitUsage, "import - --type seminar", table)
+		if leak := regexp.MustCompile(`56 ?78|jo@`).FindString(stdout + stderr); leak != "" {
+			t.Errorf("the output has %q:\n%s%s", leak, stdout, stderr)
+		}
+	}
+}
+
 func TestPostponedShowWithItsOldClosingTimeAsks(t *testing.T) {
 	t.Parallel()
 	// Sales close at the start, which is 19:00 in Toronto. The show moves from winter to summer.

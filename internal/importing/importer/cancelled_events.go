@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,15 +16,18 @@ import (
 // withdrawals are the rows of a programme that list events without importing them.
 type withdrawals struct {
 	rows     []*withdrawal
+	moved    []*withdrawal          // the cancelled rows that may not have the dates of their events
 	events   map[dems.EventKey]bool // that they are about
 	removals map[int]dems.EventKey  // by row index, with --cancelled cancel
 }
 
-// withdrawal is a cancelled row, or a row with problems that --skip-invalid leaves out. The latter only keeps other rows
-// from removing or moving its event.
+// withdrawal is a cancelled row, or a row that --only or --skip-invalid leaves out. The latter only keeps other rows from
+// removing or moving its event.
 type withdrawal struct {
 	*wish
-	isCancelled, isUnchosen bool
+	reason                           sheet.Reason
+	isCancelled, isUnchosen, isVague bool
+	isMatched                        bool // it fits an event
 }
 
 var (
@@ -33,15 +37,23 @@ var (
 		Why: "leaves those events on sale, and their tickets valid"}
 )
 
-// seeSkippedEvent notes an event row that is cancelled or has problems, if its values can identify an event.
+// seeSkippedEvent notes an event row that is not imported, if its values can identify an event.
 func (p *Plan) seeSkippedEvent(row *sheet.Row) {
-	w := p.newWish(row)
+	w := &withdrawal{wish: p.newWish(row), reason: row.Reason, isCancelled: row.IsWithdrawn, isUnchosen: row.Unchosen, isVague: row.IsVague}
 	key := w.key
 	if !w.named {
 		key.ID.City = w.city
 	}
-	if key.Type != 0 && p.canRead(key) && (w.named || w.date.Valid()) {
-		p.withdrawn.rows = append(p.withdrawn.rows, &withdrawal{wish: w, isCancelled: row.Cancelled, isUnchosen: row.Unchosen})
+	if key.Type == 0 || !p.canRead(key) {
+		return
+	}
+
+	if w.named || w.date.Valid() {
+		p.withdrawn.rows = append(p.withdrawn.rows, w)
+	}
+	mayHaveMoved := w.reason == sheet.Postponed && w.date.Valid() && !p.isOver(w.date) || w.reason != sheet.NotOnSale && !w.date.Valid()
+	if mayHaveMoved && !w.named && w.title != "" {
+		p.withdrawn.moved = append(p.withdrawn.moved, w)
 	}
 }
 
@@ -107,6 +119,7 @@ func (m *dayMatcher) matchSimilarWithdrawn() {
 
 // withdraw decides about w, which may be about any of events. isSure is false if it may be about none of them.
 func (p *Plan) withdraw(w *withdrawal, events []*event, isSure bool) {
+	w.isMatched = w.isMatched || len(events) > 0
 	events = slices.DeleteFunc(events, func(e *event) bool { return p.isListed(e.Key) })
 	for _, e := range events {
 		p.withdrawn.events[e.Key] = true
@@ -117,18 +130,20 @@ func (p *Plan) withdraw(w *withdrawal, events []*event, isSure bool) {
 		return
 	}
 
-	if w.isUnchosen {
-		p.unchosen--
-	} else {
-		p.cancelled--
-	}
-
+	p.uncountWithdrawal(w)
 	e := events[0]
 	switch {
 	case len(events) > 1:
 		p.askForID(w.wish, "is cancelled, and may be any of", events, keepEventFlag)
+	case w.isVague:
+		p.refuseTitle(w.wish, "vague cancelled event", fmt.Sprintf("this cancelled row may be about %s, but a cell that identifies its "+
+			"event cannot be read: correct the row, or pass --cancelled keep", e), keepEventFlag)
+	case w.reason == sheet.NotOnSale && e.Booked+e.Held+e.Waiting > 0:
+		p.refuseTitle(w.wish, "event not on sale", fmt.Sprintf("the file says that this event is not on sale, but %s on %s exists, "+
+			"with %s: --cancelled keep leaves it as it is; to remove it, mark its row as cancelled; to stop its sales, run: "+
+			"demsctl event add %s --closes TIME", e, e.day.date, e.describeTickets(), e.Key), keepEventFlag)
 	case p.options.Cancelled != Cancel:
-		p.refuseTitle(w.wish, "cancelled event", fmt.Sprintf("the file says that this event does not take place, but %s on %s "+
+		p.refuseTitle(w.wish, "cancelled event", fmt.Sprintf("the file says that this event is cancelled or not on sale, but %s on %s "+
 			"exists, with %s: --cancelled cancel removes it and cancels its tickets, --cancelled keep leaves it as it is",
 			e, e.day.date, e.describeTickets()), removeEventFlag, keepEventFlag)
 	case !isSure:
@@ -137,6 +152,41 @@ func (p *Plan) withdraw(w *withdrawal, events []*event, isSure bool) {
 	default:
 		p.withdrawn.removals[w.index] = e.Key
 	}
+}
+
+// uncountWithdrawal stops counting w as skipped, because it has another outcome.
+func (p *Plan) uncountWithdrawal(w *withdrawal) {
+	if w.isUnchosen {
+		p.unchosen--
+	} else {
+		p.cancelled--
+	}
+}
+
+// askAboutPostponed asks about the cancelled rows that have a new date or none, if the file does not list an event with their
+// title. A title alone never removes an event, because the next import of the file would remove another performance.
+func (p *Plan) askAboutPostponed(ctx context.Context, cluster Cluster) error {
+	var rows []*wish
+	open := make(map[*wish]*withdrawal)
+	for _, w := range p.withdrawn.moved {
+		if !w.isMatched && p.options.Cancelled != KeepCancelled {
+			rows, open[w.wish] = append(rows, w.wish), w
+		}
+	}
+
+	runs, err := p.readRuns(ctx, cluster, rows)
+	for _, r := range runs {
+		for _, w := range r.rows {
+			if at := slices.IndexFunc(r.unlisted, w.sharesVenue); at >= 0 {
+				e := r.unlisted[at]
+				p.uncountWithdrawal(open[w])
+				p.refuseTitle(w, "postponed event", fmt.Sprintf("this cancelled or postponed row may be about %s on %s, with %s: to "+
+					"remove that event, put its date in the row; to move it, enter the new date and remove the mark; --cancelled keep "+
+					"leaves it as it is", e, e.day.date, e.describeTickets()), keepEventFlag)
+			}
+		}
+	}
+	return err
 }
 
 // hasTakenPlace reports whether it is too late to call e off. Programmes often mark past events as inactive, and removing

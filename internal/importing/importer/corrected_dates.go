@@ -35,7 +35,12 @@ type run struct {
 }
 
 // isPaired reports whether each row can take the place of the unlisted event with the same index.
-func (r *run) isPaired() bool { return len(r.rows) == len(r.unlisted) }
+func (r *run) isPaired() bool { return slices.EqualFunc(r.rows, r.unlisted, (*wish).sharesVenue) }
+
+// sharesVenue reports whether e may be at the row's venue. An event that was created from the row may have moved since.
+func (w *wish) sharesVenue(e *event) bool {
+	return fitOf(w.venue, e.venue) != noFit || stemOf(e.Key) == w.ownKey(1)
+}
 
 func addDays(date dems.Date, days int) dems.Date {
 	return when.DateOf(when.Midnight(date).AddDate(0, 0, days))
@@ -67,17 +72,20 @@ func (p *Plan) matchOtherDays(ctx context.Context, cluster Cluster) (doubtful []
 		return nil, err
 	}
 
-	// If all shows have as many new dates as old ones, the whole programme may have been postponed.
-	isPostponed := !slices.ContainsFunc(runs, func(r *run) bool { return !r.isPaired() || len(r.rows) > fewDates })
+	// If most shows exist, and each has as many new dates as old ones, the whole programme may have been postponed.
+	shows := len(runs)
+	runs = slices.DeleteFunc(runs, func(r *run) bool { return len(r.unlisted) == 0 })
+	isPostponed := 2*len(runs) > shows && !slices.ContainsFunc(runs, func(r *run) bool { return !r.isPaired() || len(r.rows) > fewDates })
 	moving := Query{Events: make(map[dems.EventKey]bool)}
 	for _, r := range runs {
-		if r.unlisted = p.mayHaveMoved(r, span, isRevision, isPostponed); r.unlisted == nil {
+		if r.unlisted = p.mayHaveMoved(r, span, isRevision, isPostponed); len(r.unlisted) == 0 {
 			continue
 		}
 
 		doubtful = append(doubtful, r)
+		moves := p.options.Similar == Update && r.isPaired()
 		for i, e := range r.unlisted {
-			if p.options.Similar == Update && r.isPaired() && e.Key.ID.IsOwn() {
+			if moves && e.Key.ID.IsOwn() {
 				p.claim(r.rows[i], e.Key)
 				moving.Events[e.Key] = false
 			}
@@ -140,6 +148,8 @@ func (p *Plan) readRuns(ctx context.Context, cluster Cluster, rows []*wish) (run
 	return runs, nil
 }
 
+var allDays = Days{From: dems.Date{Month: 1, Day: 1}, Until: dems.Date{Year: 99, Month: 12, Day: 31}}
+
 // bytesOfEvent estimates the memory of an unpacked event.
 const bytesOfEvent = 700
 
@@ -149,13 +159,17 @@ func (p *Plan) searchesFor(rows []*wish) (searches []Days) {
 	var days Days
 	titles := make(map[string]string)
 	for _, w := range rows {
-		days = days.with(w.date)
+		if w.date.Valid() {
+			days = days.with(w.date)
+		} else {
+			days = allDays
+		}
 		if len(titles) <= fewEvents {
 			titles[w.title] = w.shownTitle
 		}
 	}
 
-	days.From, days.Until = addDays(days.From, -farthestMove), addDays(days.Until, farthestMove)
+	days.From, days.Until = addDays(days.From, -farthestMove), cmp.Or(addDays(days.Until, farthestMove), allDays.Until)
 	if today := dems.FirstDayNotOver(p.options.Today); today.Compare(days.From) > 0 {
 		days.From = today
 	}
@@ -173,12 +187,6 @@ func (p *Plan) searchesFor(rows []*wish) (searches []Days) {
 // mayHaveMoved returns the unlisted events of r that an earlier version of the file may have listed. span has the file's
 // dates. isRevision says that it lists existing events, and isPostponed that all its shows seem to have moved.
 func (p *Plan) mayHaveMoved(r *run, span Days, isRevision, isPostponed bool) []*event {
-	// More events than rows are rather a series that this file continues.
-	canReplaceAll := len(r.unlisted) <= len(r.rows)
-	if len(r.unlisted) == 0 || canReplaceAll && (isRevision || isPostponed || p.file.Rows <= fewDates) {
-		return r.unlisted
-	}
-
 	stems, venues, near := make(map[dems.EventKey]bool), make(map[string]bool), make(map[dems.Date]bool)
 	for _, w := range r.rows {
 		stems[w.ownKey(1)] = true
@@ -188,17 +196,26 @@ func (p *Plan) mayHaveMoved(r *run, span Days, isRevision, isPostponed bool) []*
 		}
 	}
 
+	// It was created from one of the rows, and the file is out of date.
+	wasPostponed := func(e *event) bool { return stems[stemOf(e.Key)] }
+	events := p.filter(r.unlisted, func(e *event) bool { return e.venue == "" || venues[""] || venues[e.venue] || wasPostponed(e) })
+
+	// More events than rows are rather a series that this file continues.
+	canReplaceAll := len(events) <= len(r.rows)
+	if canReplaceAll && (isRevision || isPostponed || p.file.Rows <= fewDates) {
+		return events
+	}
+
 	// The first days of a new month's file are near the last days of a daily show.
-	nearCounts := isRevision || canReplaceAll && len(r.unlisted) <= fewDates
-	return p.filter(r.unlisted, func(e *event) bool {
-		wasPostponed := stems[stemOf(e.Key)] // it was created from one of the rows, and the file is out of date
-		sharesVenue := e.venue == "" || venues[""] || venues[e.venue]
-		return wasPostponed || sharesVenue && (span.contains(e.day.date) || nearCounts && near[e.day.date])
+	nearCounts := isRevision || canReplaceAll && len(events) <= fewDates
+	return p.filter(events, func(e *event) bool {
+		return wasPostponed(e) || span.contains(e.day.date) || nearCounts && near[e.day.date]
 	})
 }
 
 // askAboutDates rejects the rows of r that would create events. They must have their IDs.
 func (p *Plan) askAboutDates(r *run) {
+	isPaired := r.isPaired()
 	for i, w := range r.rows {
 		if p.invalid[w.index] || p.events.get(w.key) != nil {
 			continue
@@ -210,7 +227,7 @@ func (p *Plan) askAboutDates(r *run) {
 		case !e.Key.ID.IsOwn():
 			kind, answers = "corrected date of a short ID", addAnswer
 			choices = adviseReplacing(e.Key, w.key)
-		case !r.isPaired():
+		case !isPaired:
 			kind, answers = "corrected dates", addAnswer
 			choices = "it is unclear which of the new rows replaces which event, so put the ID of each event that has moved " +
 				"in an eventID column; --similar add creates new events"

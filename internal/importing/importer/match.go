@@ -76,6 +76,9 @@ func (p *Plan) matchEvents(ctx context.Context, cluster Cluster) error {
 	for _, r := range doubtful {
 		p.askAboutDates(r)
 	}
+	if err := p.askAboutPostponed(ctx, cluster); err != nil {
+		return err
+	}
 
 	// Using the file's own keys as IDs would distinguish the duplicate rows. That is advised only if no row has matched
 	// an existing event, because events that were imported without those IDs would all be created again.

@@ -286,9 +286,9 @@ func (p *Plan) seeCancelled(row *sheet.Row) {
 	switch command := &row.Command; {
 	case !row.IsWithdrawn && command.Op == dems.BookEvent:
 		p.seeUnchosen(row)
-	case !row.IsWithdrawn:
 	case command.Op == dems.AddEvent:
 		p.seeSkippedEvent(row)
+	case !row.IsWithdrawn:
 	case command.Customer.Valid() && (command.Event.Valid() || command.Event.Type != 0 && row.Details.Date.Valid()):
 		p.skipped[row.Index] = count
 		if !command.Event.ID.Valid() {

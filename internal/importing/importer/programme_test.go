@@ -92,6 +92,13 @@ func TestCorrectedDate(t *testing.T) {
 		{name: "update is unclear", before: shows("Cats", "03-04"), after: shows("Cats", "05-02", "05-01"), flag: "similar=update", want: asksAdd},
 		{name: "add", before: shows("Cats", "03-04"), after: shows("Cats", "03-05"), flag: "similar=add", want: "created TOR:cats-20310305-1930"},
 
+		{name: "every date, and a new show", before: season + shows("Cats", "03-04"),
+			after: strings.ReplaceAll(season+shows("Cats", "03-04")+shows("Hair", "03-20"), "-03-", "-04-"), want: asksSimilar},
+		{name: "a tour in another order", before: shows("Cats", "03-04") + "2031-03-05,19:30,Cats,York\n",
+			after: shows("Cats", "05-02") + "2031-05-01,19:30,Cats,York\n", flag: "similar=update", want: asksAdd},
+
+		{name: "another venue", before: shows("Cats", "03-04"), after: "2031-10-04,19:30,Cats,York", flag: "similar=update",
+			want: "created TOR:cats-20311004-1930"},
 		{name: "a longer run", before: shows("Cats", "03-04"), after: shows("Cats", "03-04", "03-05")},
 		{name: "next month", before: march, after: april},
 		{name: "next month has grown", before: march + april, after: april + shows("Quiz", "04-29")},
@@ -123,11 +130,23 @@ func TestCancelledEvent(t *testing.T) {
 		jazz      = ",2031-03-04,19:00,Jazz,Hall,confirmed\n"
 		cancelled = ",2031-03-04,19:00,Jazz,Hall,cancelled\n"
 		asks      = "asks cancelled=cancel cancelled=keep"
+		onlyKeeps = "asks cancelled=keep"
 	)
 
 	for _, test := range []struct{ name, before, after, flags, want string }{
 		{name: "cancelled", before: jazz, after: cancelled, want: asks},
-		{name: "a draft with an ID", before: "a" + jazz, after: "a,,,,,draft", want: asks},
+		{name: "a draft with an ID", before: "a" + jazz, after: "a,,,,,draft", want: onlyKeeps},
+		{name: "an unknown status", before: jazz, after: ",2031-03-04,19:00,Jazz,Hall,Limited availability",
+			flags: "doubtful=skip cancelled=cancel", want: onlyKeeps},
+		{name: "an unreadable time", before: jazz, after: ",2031-03-04,2pm matinee?,Jazz,Hall,cancelled", flags: "cancelled=cancel", want: onlyKeeps},
+		{name: "postponed without a date", before: jazz, after: ",TBA,19:00,Jazz,Hall,postponed", flags: "cancelled=cancel", want: onlyKeeps},
+		{name: "postponed with the new date", before: jazz, after: ",2031-06-04,19:00,Jazz,Hall,postponed", want: onlyKeeps},
+		{name: "postponed, and kept", before: jazz, after: ",TBA,19:00,Jazz,Hall,postponed", flags: "cancelled=keep", want: ""},
+		{name: "postponed beside its event", before: jazz, after: jazz + ",TBA,19:00,Jazz,Hall,postponed", want: "unchanged"},
+		{name: "beside an unchosen row", before: jazz, flags: "cancelled=cancel only=status=confirmed", want: "created",
+			after: cancelled + ",2031-03-04,19:00,Jazz,Hall,pending\n,2031-03-04,9:00,Yoga,Attic,confirmed"},
+		{name: "an unchosen row lists its event", before: jazz, after: jazz + ",2031-04-04,19:00,Jazz,Hall,confirmed",
+			flags: "only=date=2031-04-04", want: "created"},
 		{name: "only a slot", before: ",2031-03-04,evening,,,confirmed", after: ",2031-03-04,evening,,,cancelled", want: asks},
 		{name: "keep", before: jazz, after: cancelled, flags: "cancelled=keep", want: ""},
 		{name: "cancel", before: jazz, after: cancelled + cancelled, flags: "cancelled=cancel", want: "removed"},
@@ -159,6 +178,30 @@ func TestCancelledEvent(t *testing.T) {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})
+	}
+}
+
+func TestOnlyCancellationRemovesBookedEvent(t *testing.T) {
+	for column, removesBooked := range map[string]bool{
+		"On sale=no": false, "Published=no": false, "Draft=yes": false, "Status=Draft": false, "Cancelled=illness": false,
+		"Status=Annulé": true, "Cancelled=yes": true, "Annulé=2031-01-02": true, "Cancelled=Cancelled by the band": true,
+	} {
+		for _, isBooked := range []bool{false, true} {
+			m := newModel(t)
+			m.importProgramme("date,title\n2031-03-04,Jazz")
+			want := "removed"
+			if isBooked {
+				m.bookAll()
+			}
+			if isBooked && !removesBooked {
+				want = "asks cancelled=keep"
+			}
+
+			heading, cell, _ := strings.Cut(column, "=")
+			if got := outcomes(m.importProgramme("date,title,"+heading+"\n2031-03-04,Jazz,"+cell, "cancelled=cancel")); got != want {
+				t.Errorf("%s, booked %t: got %q, want %q", column, isBooked, got, want)
+			}
+		}
 	}
 }
 

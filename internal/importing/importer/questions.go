@@ -63,10 +63,6 @@ var closedSets = []sheet.Flag{
 	{Name: sheet.FlagDateOrder, Value: string(when.MonthFirst), Why: "reads 03/04 as 4 March"},
 	{Name: sheet.FlagZones, Value: "keep", Why: "takes the times as they are written"},
 	{Name: sheet.FlagZones, Value: "convert", Why: "converts the times to the city's time zone"},
-	{Name: FlagSimilar, Value: string(Update), Why: "treats these rows as corrections, so existing bookings are kept"},
-	{Name: FlagSimilar, Value: string(Add), Why: "treats these rows as new, and leaves the similar ones as they are"},
-	{Name: FlagContactChanges, Value: string(Apply), Why: "stores the names and addresses of these rows"},
-	{Name: FlagContactChanges, Value: string(Keep), Why: "keeps the stored contacts, who then get the tickets"},
 }
 
 // freeFlags are the flags whose values the importer can only guess.

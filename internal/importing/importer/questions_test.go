@@ -35,8 +35,8 @@ func TestProblemsBecomeQuestions(t *testing.T) {
 		{name: "no flag helps", problems: []*sheet.Problem{{Cause: "a"}}},
 		{
 			name:     "a closed set is offered whole",
-			problems: []*sheet.Problem{{Cause: "a", Fix: &add}},
-			want:     []string{"--similar update | --similar add!"},
+			problems: []*sheet.Problem{{Cause: "a", Fix: &sheet.Flag{Name: sheet.FlagZones, Value: "convert"}}},
+			want:     []string{"--zones keep | --zones convert!"},
 		},
 		{
 			name:     "an answer has several flags",

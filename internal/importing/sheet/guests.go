@@ -236,7 +236,11 @@ func (l *layout) hasCapacityHeading() bool {
 func isDateOrNumber(text string) bool { return !hasLetter(text) || isDate(text) }
 
 // likeOfGuests matches more headings that a guest list has beside the names.
-var likeOfGuests = regexp.MustCompile(`^(?:phone|tel|mobile|portable|diet|regime|allerg|dateofbirth|datedenaissance|birth)`)
+var likeOfGuests = regexp.MustCompile(`^(?:phone|tel|mobile|portable|diet|regime|allerg|dateofbirth|datedenaissance|birth|` +
+	`table(?:$|n[ou°])|(?:numero|n°|no)detable|party(?:size|of)|pax$|covers$)|couverts|convives`)
+
+// likeCovers matches more headings under which a booking has the size of its party.
+var likeCovers = regexp.MustCompile(`^guest$|invites|couverts|covers|convives|^pers$`)
 
 // askWhetherGuests asks about a table of events that may be a guest list, because events and their titles are public.
 func (l *layout) askWhetherGuests() {
@@ -288,7 +292,8 @@ func (l *layout) mayBeGuests(names, addresses []int) bool {
 		return err == nil
 	}
 	hasParties := !l.hasCapacityHeading() && slices.ContainsFunc(l.columnsLike(anyHeading), func(i int) bool {
-		counts := l.mayBeQuantity(i) || l.meanings[i].column == colIgnored && (l.says(i, likeNumber) || likeCount.MatchString(l.folded[i]))
+		counts := l.mayBeQuantity(i) || l.meanings[i].column == colIgnored && (l.says(i, likeNumber) || l.says(i, likeCount) ||
+			l.says(i, likeOthers) || l.says(i, likeCovers))
 		known, _ := knownHeading(l.cells[i].text)
 		return (counts || known.column == colSeats) && l.profiles[i].mostly(isParty) && !slices.Equal(l.profiles[i].samples, []string{"0"})
 	})

@@ -52,6 +52,7 @@ const (
 	colBlocked     = colDetails + field.Blocked
 	colTicketTypes = colDetails + field.TicketTypes
 	colPaid        = colDetails + field.Paid
+	colOpens       = colDetails + field.Opens
 	columnCount    = colDetails + field.Count
 
 	colIgnored = columnCount // a column that is not read

@@ -82,7 +82,7 @@ func newLayout(t *table, options *Options) *layout {
 	l.findTicketTypes()
 	l.weighHeadings()
 	if !l.bookings {
-		l.findGates()
+		l.findGates(options)
 		l.findPrices(options)
 	}
 

@@ -53,9 +53,12 @@ func show(headings, cells string) string {
 
 func TestPricedEventsRequirePayment(t *testing.T) {
 	for want, cells := range map[string][]string{
-		"paid":                        {"£35", "35", "1.25E+01", "12,50 €", "1", "10-15", "de 10 à 15", "CHF 20.-", "15EUR", "£0-£10", "Adults £6, under 5s free", "oui", "Payant"},
-		"free":                        {"", "0", "0,00 €", "£0", "Free", "GRATUIT", "Entrée libre", "Donation", "Pay what you feel", "non", "N/A"},
-		"?Price=paid or Price=ignore": {"Varies", "TBA", "Free for members", "Free (or £5)", "Gratuit sauf le soir", "voir le site"},
+		"paid": {"£35", "35", "1.25E+01", "12,50 €", "1", "10-15", "de 10 à 15", "CHF 20.-", "15EUR", "£0-£10", "Adults £6, under 5s free", "oui", "Payant"},
+		"free": {"", "0", "0,00 €", "£0", "Free", "GRATUIT", "Entrée libre", "Donation", "Pay what you feel", "non", "N/A", "Free for all"},
+		"?Price=paid or Price=ignore": {
+			"Varies", "TBA", "Free for members", "Free (or £5)", "Gratuit sauf le soir", "voir le site",
+			"Gratuit pour les seniors", "Free for locals",
+		},
 	} {
 		for _, cell := range cells {
 			expect(t, cell, outcomeOf(t, show("Price", cell)), want)
@@ -82,6 +85,12 @@ func TestColumnsAboutPaymentAreReadTogether(t *testing.T) {
 		{"Ticket types", "Adult £10, Child £5", "?paid=yes or paid=no"},
 		{"Artist fee", "500", "?Artist fee=paid or Artist fee=ignore"},
 		{"Entrée", "19h30\n", "?Entrée=startTime or Entrée=ignore"},
+		{"Ticket (£)", "35", "?Ticket (£)=paid or Ticket (£)=ignore"},
+		{"€", "35", "?€=paid or €=ignore"},
+		{"Billet", "35", "?Billet=paid or Billet=ignore"},
+		{"Adult", "35.00", "?Adult=paid or Adult=ignore"},
+		{"Adult", "yes", "free"},
+		{"Tickets info", "£12 in advance / £15 on the door", "?Tickets info=paid or Tickets info=ignore"},
 		{"Coffee;Feedback", "yes;3", "free"},
 	} {
 		expect(t, test.headings, outcomeOf(t, show(test.headings, test.cells)), test.want)
@@ -116,6 +125,22 @@ func TestUnpublishedEventsDoNotGoOnSale(t *testing.T) {
 		{"Notes", "Cancelled due to rain", doubtful},
 		{"Description", "ANNULÉ : remboursement au guichet", doubtful},
 		{"Notes", "Private parking", "free"},
+		{"Notes", "Représentation annulée", doubtful},
+		{"Notes", "Performance cancelled", doubtful},
+		{"Notes", "Sorry - cancelled", doubtful},
+		{"Notes", "Full refund if cancelled", "free"},
+		{"Description", "A comedy about a cancelled wedding", "free"},
+		{"Maintenu", "non", skipped},
+		{"Going ahead", "no", skipped},
+		{"Cancelled", "illness", skipped},
+		{"Cancelled", "Not cancelled", doubtful},
+		{"Cancelled", "Going ahead", doubtful},
+		{"Annulé", "Non annulé", doubtful},
+		{"Catering status", "Cancelled", "?Catering status=status or Catering status=ignore"},
+		{"Catering status", "Confirmed", "free"},
+		{"Statut de l'événement", "Annulé", skipped},
+		{"On sale", "2031-01-05", "?On sale=opens or On sale=ignore"},
+		{"Ouverture des ventes", "2031-01-05", "?Ouverture des ventes=opens or Ouverture des ventes=ignore"},
 	} {
 		table := show(test.headings, test.cells)
 		expect(t, table, outcomeOf(t, table), test.want)
@@ -124,6 +149,9 @@ func TestUnpublishedEventsDoNotGoOnSale(t *testing.T) {
 			expect(t, table, strings.Fields(outcomeOf(t, table, "doubtful=skip"))[0], "skipped")
 		}
 	}
+
+	expect(t, "a price", outcomeOf(t, show("Price", "Cancelled"), "column=Price=paid"), doubtful)
+	expect(t, "opens", outcomeOf(t, show("En vente", "2031-01-05"), "column=En vente=opens"), "free")
 }
 
 func TestMarkersInTitles(t *testing.T) {
@@ -132,7 +160,7 @@ func TestMarkersInTitles(t *testing.T) {
 			"CANCELLED: Hamlet", "ANNULÉ - Hamlet", "[Draft] Hamlet", "Hamlet (annulée)", "Hamlet – postponed", "**Canceled** Hamlet",
 			"CANCELLED Hamlet", "Hamlet ANNULE", "Spectacle annulé : Hamlet",
 		},
-		"?skip or import": {"Hamlet cancelled", "Hamlet, reporté au 5 mai", "Private: Hamlet", "Private hire", "Hamlet (privé)", "Cancelled"},
+		"?skip or import": {"Hamlet cancelled", "Hamlet, reporté au 5 mai", "Private: Hamlet", "Private hire", "Hamlet (privé)", "Cancelled", "NFL: Draft"},
 		"free":            {"Private Lives", "Draft beers", "Hidden Figures", "Cancel culture", "Annual report", "Le Bal masqué", "Post-punk"},
 	} {
 		for _, title := range titles {
@@ -149,6 +177,10 @@ func TestGuestsOrEventsIsAQuestion(t *testing.T) {
 		"Name,Date,Seats\nAnn Lee,2031-03-04,2":                                      "?Name=person or Name=title",
 		"Full name,Date,Time\nAnn Lee,2031-03-04,19:00":                              "?Full name=person or Full name=ignore",
 		"Title,Date,Email,Seats\nHamlet,2031-03-04,a@example.org,2":                  "?Email=person or Title=title",
+		"Name,Date,Time,Guests\nAnn Lee,2031-03-04,19:00,2":                          "?Name=person or Name=title",
+		"Nom,Date,Heure,Couverts\nRoy,2031-03-04,20h,4":                              "?Nom=person or Nom=title",
+		"Name,Date,Table\nAnn Lee,2031-03-04,12":                                     "?Name=person or Name=title",
+		"Name,Date,Email\nAnn Lee,2031-03-04,a@example.org":                          "?Email=person or Name=title",
 		"Name,Date,Seats\nJazz Night,2031-03-04,80":                                  "free",
 		"Name,Date,Seats,Contact email\nJazz Night,2031-03-04,80,office@example.org": "free",
 		"Title,Date,Email,Seats\nHamlet,2031-03-04,a@example.org,80":                 "free",

@@ -20,6 +20,10 @@ var (
 		`(?:event|range|from|min|max|ttc|plein|normal|reduit|unitaire|adultes?|enfants?|etudiants?|adherents?|` +
 		`per(?:person|ticket|seat)|par(?:personne|billet|place)|dubillet|desbillets|delaplace|desplaces|d.?entree|in|en|eur|` +
 		`euros|gbp|usd|cad|chf|\p{Sc}|\(.*\))*$`)
+	// likeTicketKind matches the headings under which a number may be a price.
+	likeTicketKind = regexp.MustCompile(`^(?:ticket|billet|adulte?s?|child|enfants?|concessions?|students?|etudiants?|seniors?|plein|` +
+		`reduit|standard|advance|prevente|surplace|vip)(?:tickets?|\(.*\))?$|^billets?(?:adulte|enfant|plein|reduit)`)
+	aboutTickets = regexp.MustCompile(`ticket|billet|booking|reserv`)
 	// likeFree matches the headings under which yes means that guests do not pay.
 	likeFree = regexp.MustCompile(`^(?:is|entree|acces|evenement)?(?:free|gratuite?|gratis|libre)(?:event|entry|` +
 		`admission|ofcharge|toattend)?$`)
@@ -30,13 +34,16 @@ const currency = `(?:\p{Sc}|\b(?:eur|euros?|gbp|usd|cad|chf|pounds?|dollars?|fra
 // These match values in lower case.
 var (
 	money      = regexp.MustCompile(currency + `\p{Zs}?\d|\d\p{Zs}?(?:` + currency + `|eur|chf|cad|usd|gbp)`)
+	inCurrency = regexp.MustCompile(currency)
 	bareAmount = regexp.MustCompile(`^(?:[\d\p{P}\p{Zs}]|e\+|from|to|de|à|dès|ou|or)*$`)
 	saysFree   = regexp.MustCompile(`^(?:(?:entr[ée]e|acc[èe]s|prix|participation|entry|admission) )?(?:free|gratuite?|gratis|libre)\b|` +
 		`^(?:unpaid|no charge|donations?|dons?|pay what you|pwy[cfw]|payf|au chapeau|contribution volontaire)\b`)
 	// limitsFree matches what may follow "free" if some guests pay.
 	limitsFree = regexp.MustCompile(`member|membre|adh[ée]rent|abonn|subscriber|child|kids|enfant|student|[ée]tudiant|under|moins|` +
-		`except|sauf|otherwise|sinon|payant|paid|\b(?:with|avec|if|si|before|avant)\b`)
-	doorTime = regexp.MustCompile(`^\d\d?(?::\d\d|\s?h|\s?[ap]m)`)
+		`except|sauf|otherwise|sinon|payant|paid|\b(?:with|avec|if|si|before|avant|only)\b|r[ée]sident|senior|retrait|` +
+		`(?:free|gratuite?|gratis|libre)(?: entry| admission)?\W+(?:(?:for|pour|to|aux?|until)\b|jusqu)`)
+	forEverybody = regexp.MustCompile(`\b(?:(?:for|to) (?:all|every(?:one|body)|the public|attend|enter)|pour tous)\s*(?:\pP|$)`)
+	doorTime     = regexp.MustCompile(`^\d\d?(?::\d\d|\s?h|\s?[ap]m)`)
 )
 
 // price is what a cell says about payment.
@@ -66,7 +73,7 @@ func parsePrice(cell string, yesIsFree bool) price {
 	case text == "":
 		return noPrice
 	case saysFree.MatchString(text):
-		if hasAmount || limitsFree.MatchString(text) {
+		if hasAmount || limitsFree.MatchString(forEverybody.ReplaceAllString(text, "")) {
 			return unclearPrice
 		}
 		return free
@@ -100,8 +107,11 @@ func (l *layout) findPrices(options *Options) {
 	isDoorTime := func(text string) bool { return doorTime.MatchString(strings.ToLower(text)) }
 	costs := func(text string) bool { return parsePrice(text, false) > free && !strings.Contains(text, "://") }
 
+	isAmount := func(text string) bool { return hasDigit(text) && parsePrice(text, false) == priced }
+
 	for i, meaning := range l.meanings {
 		values := &l.profiles[i]
+		has := func(test func(string) bool) bool { return slices.ContainsFunc(values.samples, test) }
 		isOpen := meaning.column == colIgnored && meaning.standing != mapped
 		yesIsFree := l.says(i, likeFree) && (values.mostly(isBoolean) || values.mostly(hasLetter))
 		answers := []Flag{
@@ -113,12 +123,13 @@ func (l *layout) findPrices(options *Options) {
 		case meaning.column == colPaid, isOpen && (yesIsFree || l.says(i, likePrice) && !values.mostly(isDoorTime)):
 			found := priceColumn{index: i, yesIsFree: yesIsFree, seen: make(map[string]price), answers: answers}
 			found.isSwitch = yesIsFree || meaning.standing == fixed || values.only(isBoolean) && values.mostly(hasLetter)
-			if yesIsFree && !slices.ContainsFunc(values.samples, isNo) { // only the free events are ticked
+			if yesIsFree && !has(isNo) { // only the free events are ticked
 				found.empty = unclearPrice
 			}
 			l.meanings[i].column, l.prices = colPaid, append(l.prices, found)
 		case !isOpen, l.given[colPaid] != "", options.Columns.ignoresOthers(), values.mostly(isDoorTime), values.mostly(isDate):
-		case l.says(i, likeMoney) && slices.ContainsFunc(values.samples, costs), slices.ContainsFunc(values.samples, hasMoney):
+		case l.says(i, likeMoney) && has(costs), has(hasMoney), l.says(i, aboutTickets) && has(hasAmounts),
+			(l.says(i, likeTicketKind) || inCurrency.MatchString(strings.ToLower(l.cells[i].text))) && has(isAmount):
 			l.ask(answers, "the column %s may have the prices of the events: it has %s", Excerpt(l.heading(i)), values.examples())
 		}
 	}

@@ -47,6 +47,10 @@ type Row struct {
 	Cancelled bool
 	// IsWithdrawn says that a cell of a table calls the booking or the event off, as "Refunded" and "Draft" do.
 	IsWithdrawn bool
+	// Reason is why a row of events is withdrawn.
+	Reason Reason
+	// IsVague says that a cancelled row of events has no ID, and that a cell that identifies its event cannot be read.
+	IsVague bool
 	// Unchosen says that --only leaves the row out. Cancelled is true of it, too.
 	Unchosen bool
 	// Problems has one for each cell that cannot be read. With any, the values are incomplete.
@@ -86,18 +90,18 @@ func (r *Reading) parse(record *record, row *Row, withContact bool) {
 		p.row.Command.Op = dems.BookEvent
 	}
 
-	if record.Hidden && r.options.hiddenRows == skipHidden {
-		row.Cancelled, row.Unchosen = true, true
-		return
-	}
+	isHidden := record.Hidden && r.options.hiddenRows == skipHidden
 	if problem := cmp.Or(p.checkShift(), p.checkOperation()); problem != nil {
-		problem.Location, p.row.Problems = p.row.Location, []*Problem{problem}
+		row.Cancelled, row.Unchosen = isHidden, isHidden
+		if !isHidden {
+			problem.Location, row.Problems = row.Location, []*Problem{problem}
+		}
 		return
 	}
 
 	unmet := p.unmetChoice()
-	row.Unchosen = unmet >= 0
-	row.IsWithdrawn = p.isWithdrawn(unmet)
+	row.Unchosen = isHidden || unmet >= 0
+	row.IsWithdrawn = !isHidden && p.isWithdrawn(unmet)
 	row.Cancelled = row.Unchosen || row.IsWithdrawn
 
 	p.checkFaults()
@@ -179,6 +183,9 @@ func (p *rowParser) check(c column, err error) *Problem {
 	}
 
 	problem := &Problem{Location: p.row.Location, Column: p.name(c), Value: p.cell(c), Cause: cause(err), Kind: kindOf(err)}
+	if c == colCapacity || c >= colPerson && c <= colActive { // remarks about a guest end up in these columns
+		problem.Value = p.reading.file.mask.sample(problem.Value)
+	}
 	if p.isUnfit[c] {
 		problem.Answers = []Flag{*p.ignoring[c]}
 	}
@@ -199,6 +206,9 @@ var optionalColumns = []column{colCapacity, colStartTime, colEndTime, colEndDate
 // askAbout adds a problem with the cell at index that any of answers settles.
 func (p *rowParser) askAbout(index int, answers []Flag, cause string) *Problem {
 	problem := &Problem{Location: p.row.Location, Column: columnLetters(index), Value: p.cellAt(index), Cause: cause, Answers: answers}
+	if index != p.index[colTitle] {
+		problem.Value = p.reading.file.mask.sample(problem.Value)
+	}
 	if index < len(p.cells) {
 		problem.Column = p.heading(index)
 	}
@@ -317,10 +327,17 @@ func (p *rowParser) readEvent() {
 	case free:
 		p.clear(colPaid.field())
 	}
+	if p.row.IsWithdrawn {
+		p.row.Reason = p.reason()
+		p.row.IsVague = !event.ID.Valid() && slices.ContainsFunc(identifyingColumns, func(c column) bool { return p.failed[c] })
+	}
 	if p.row.Cancelled { // the event that it calls off has no marker
 		p.row.Details.Title, _ = withoutMarker(p.row.Details.Title)
 	}
 }
+
+// identifyingColumns tell an event from the others of its day.
+var identifyingColumns = []column{colEventID, colEventType, colCity, colDate, colStartTime, colSlot, colZone, colAllDay, colTitle, colVenue}
 
 // prose reads a free-text column, such as the title, and checks its length and characters.
 func (p *rowParser) prose(c column) string {

@@ -27,6 +27,7 @@ var statusWords = func() map[string]verdict {
 			`publish public available fewleft sellingfast publie publiee enligne envente ouvert ouverte disponible actif ` +
 			`maintenu maintenue programme programmee planifie planifiee live scheduled eventscheduled onsale soldout open ` +
 			`closed full placed present yesillbethere notcancelled notcanceled ` +
+			`goingahead takingplace nonannule nonannulee pasannule pasannulee ` +
 			`paye payee confirme confirmee inscrit inscrite complet valide presente accepte acceptee viens viendrai ` +
 			`participe participerai jeseraila jyserai bestatigt gebucht bezahlt angemeldet ` +
 			`zugesagt ausverkauft pagado pagada confirmado confirmada confermato confermata pagato bevestigd betaald`,
@@ -148,7 +149,7 @@ func (l *layout) newStatusColumn(index int) statusColumn {
 		}
 	}
 
-	if len(agreeing) > 0 && len(values.samples) < maxSamples {
+	if len(agreeing) > 0 && len(values.samples) < maxSamples && !slices.ContainsFunc(agreeing, values.mask.hides) {
 		s.answers = []Flag{*l.choiceFlag(index, agreeing, "skips the other rows; the column has "+l.countValues(index))}
 		s.fix = &s.answers[0]
 	}
@@ -176,6 +177,9 @@ func (l *layout) unclearAnswers(index int, verdicts map[string]verdict) []Flag {
 	if len(values.samples) == maxSamples || !slices.ContainsFunc(values.samples, isStatus) {
 		return []Flag{*l.flag(index, colIgnored, "books every row, regardless of its value in that column: "+l.countValues(index))}
 	}
+	if slices.ContainsFunc(coming, values.mask.hides) { // the flag would quote the value
+		return nil
+	}
 	return []Flag{*l.choiceFlag(index, coming, "also books the guests whose status is unclear")}
 }
 
@@ -183,7 +187,9 @@ func (l *layout) unclearAnswers(index int, verdicts map[string]verdict) []Flag {
 // means yes.
 func (p *rowParser) isCancelled() bool {
 	if text := p.text(colCancelled); text != "" && p.chosen[p.index[colCancelled]] == nil {
-		if value, known := parseBoolean(text); value || !known {
+		if value, known := parseBoolean(text); !known && judge(text) == wanted {
+			p.fail(colCancelled, "enter yes or no")
+		} else if value || !known {
 			return true
 		}
 	}

@@ -110,10 +110,16 @@ func (l *layout) checkDated(options *Options) {
 		fix = &dateFlag
 	}
 
-	if title := l.findTitleAmongNames(); title >= 0 {
-		asEvents := l.flag(title, colTitle, "makes each row a public event, with this column as its title")
-		l.ask([]Flag{*fix, *asEvents}, "this seems to be a guest list, but it does not say for which event: pass %s; "+
-			"if the rows are events, pass %s", fix, asEvents).Fix = fix
+	if title := l.findTitleAmongNames(); title >= 0 && len(l.identifying) > 0 {
+		var asGuests []Flag
+		for _, i := range l.identifying {
+			asGuests = append(asGuests, *l.personFlag(i))
+		}
+		l.problems = nil // they assume that the rows are guests
+		l.ask([]Flag{
+			together(asGuests, "reads each row as a guest, who is identified by these columns"),
+			*l.flag(title, colTitle, "makes each row a public event, with this column as its title"),
+		}, "the column %s suggests a guest list, but the rows may also be events", Excerpt(l.heading(title)))
 		return
 	}
 	l.refuse(fix, "the header has %s, but no eventID or date column: add one, or pass %s", listCells(l.cells), fix)
