@@ -61,8 +61,8 @@ func (p *Plan) matchPeople(ctx context.Context, cluster Cluster) error {
 
 	var used rowList
 	for g := range p.roster.all() {
-		if g.isBorrowed && len(g.rows) > 0 && !sheet.IsGenerated(g.customer) {
-			used.add(g.rows[0].location)
+		if g.isBorrowed && g.isComing && !sheet.IsGenerated(g.customer) {
+			used.add(p.locate(g))
 		}
 	}
 	if used.count > 0 {
@@ -105,7 +105,7 @@ func (p *Plan) findAccounts(ctx context.Context, cluster Cluster) (map[string][]
 	var candidates []guest
 	for g := range p.roster.open() {
 		for _, account := range accounts[g.Address.Canonical] {
-			candidates = append(candidates, guest{g.event, account})
+			candidates = append(candidates, g.as(account))
 		}
 	}
 	return accounts, p.lookUp(ctx, cluster, candidates)

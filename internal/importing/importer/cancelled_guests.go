@@ -12,6 +12,11 @@ import (
 // A row such as "Refunded" books nothing. But if an earlier import has booked it, its tickets still admit. This file finds
 // those tickets, and asks whether to cancel them.
 
+type guestRow struct {
+	location sheet.Location
+	index    int
+}
+
 // withdrawnRow is a booking row that a cell calls off.
 type withdrawnRow struct {
 	guestRow

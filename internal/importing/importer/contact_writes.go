@@ -67,7 +67,7 @@ func (p *Plan) fateOf(g *listedGuest) contactFate {
 
 // change returns the contact of g after the import. An empty cell keeps the stored value.
 func (g *listedGuest) change() ContactChange {
-	c := ContactChange{Location: g.rows[0].location, Customer: g.customer, Outcome: dems.Created, Conflict: g.conflict}
+	c := ContactChange{Customer: g.customer, Outcome: dems.Created, Conflict: g.conflict}
 	if stored := g.stored; stored != nil {
 		c.Outcome = dems.Updated
 		c.Revision = stored.Revision
@@ -91,6 +91,7 @@ func (p *Plan) ContactChanges() iter.Seq[ContactChange] {
 	return func(yield func(ContactChange) bool) {
 		for _, g := range p.listed {
 			change, fate := g.change(), p.fateOf(g)
+			change.Location = p.locate(g)
 			change.Unconfirmed = fate == contactUnconfirmed
 			if (fate == contactWritten || change.Unconfirmed) && !yield(change) {
 				return
@@ -153,7 +154,7 @@ func (p *Plan) sendContacts(ctx context.Context, sender Sender, tally *Tally) er
 			if code == "" {
 				tally.Contacts.done(writes[i].IfAbsent)
 			} else if err == nil {
-				err = contactFailure(some[i], code)
+				err = p.contactFailure(some[i], code)
 			}
 		}
 		if err != nil {
@@ -167,7 +168,7 @@ func (p *Plan) sendContacts(ctx context.Context, sender Sender, tally *Tally) er
 const contactsAtOnce = 256
 
 // contactFailure returns the error that stops an import. Booking g anyway could send the ticket to another person.
-func contactFailure(g *listedGuest, code string) error {
+func (p *Plan) contactFailure(g *listedGuest, code string) error {
 	return dems.Errorf(dems.PreconditionFailed, "The contact of %s (%s) was rejected with %s, so nobody was booked. "+
-		"If somebody has changed it during the import, import the file again.", g.customer, g.rows[0].location, code)
+		"If somebody has changed it during the import, import the file again.", g.customer, p.locate(g), code)
 }

@@ -149,21 +149,22 @@ func (p *Plan) compareContacts(ctx context.Context, cluster Cluster) error {
 }
 
 // describedGuests returns a guest for each customer whose name or address a valid row has, with the rows of all events.
-// Unless contacts are stored, only the guests who get new seats matter.
+// Unless contacts are stored, only those matter whose new tickets could go to another address.
 func (p *Plan) describedGuests() (described []*listedGuest) {
 	byID := make(map[dems.UserID]*listedGuest)
 	var unnamed rowList
 
 	for g := range p.roster.all() {
-		at := guest{g.event, g.customer}
-		isImported := p.hasValidRow(g) || g.conflict == SimilarGuest && len(g.rows) > 0
-		if !g.hasContact() || !isImported || !p.mayExist(g.event) || !p.storesContacts() && p.stateOf(at).booked {
+		at := g.as(g.customer)
+		isImported := p.hasValidRow(g) || g.conflict == SimilarGuest && g.isComing
+		mayMisdirect := !p.stateOf(at).booked && !g.AddressIsInID
+		if !g.hasContact() || !isImported || !p.mayExist(*g.event) || !p.storesContacts() && !mayMisdirect {
 			continue
 		}
 		g.isErased = p.isErased(at)
 		g.missesTickets = p.stateOf(at).booked
-		if len(g.companions) > 0 {
-			unnamed.add(g.rows[0].location)
+		if len(g.companions()) > 0 {
+			unnamed.add(p.locate(g))
 		}
 
 		switch earlier := byID[g.customer]; {
@@ -173,7 +174,7 @@ func (p *Plan) describedGuests() (described []*listedGuest) {
 				byID[g.customer] = g
 			}
 		case earlier.merge(g.Contact) || g.isBorrowed || g.isInParty:
-			earlier.rows = append(earlier.rows, g.rows...)
+			earlier.addRows(g)
 			earlier.isErased = earlier.isErased || g.isErased
 			earlier.missesTickets = earlier.missesTickets || g.missesTickets
 		default:
@@ -185,12 +186,12 @@ func (p *Plan) describedGuests() (described []*listedGuest) {
 		p.warn("a customer has only one contact, so later rows with the same ID get their seats under the name and address of "+
 			"these rows: %s", &unnamed)
 	}
-	slices.SortFunc(described, func(a, b *listedGuest) int { return a.rows[0].index - b.rows[0].index })
+	slices.SortFunc(described, func(a, b *listedGuest) int { return cmp.Compare(a.first, b.first) })
 	return described
 }
 
 func (p *Plan) hasValidRow(g *listedGuest) bool {
-	return slices.ContainsFunc(g.rows, func(row guestRow) bool { return !p.invalid[row.index] })
+	return g.isComing && slices.ContainsFunc(g.rows(), func(index int32) bool { return !p.invalid[index] })
 }
 
 // keepOwnChanges clears the values of g that must not replace the stored ones, because the guest or the staff have
@@ -221,7 +222,7 @@ func (p *Plan) checkRecipients(described []*listedGuest) {
 		}
 
 		isOwner := func(row sheet.Contact) bool { return isSamePerson(row, g.stored) }
-		if !isOwner(g.Contact) && !slices.ContainsFunc(g.companions, isOwner) {
+		if !isOwner(g.Contact) && !slices.ContainsFunc(g.companions(), isOwner) {
 			p.askAbout(g, &sheet.Problem{Value: g.customer.String(), Kind: string(Differs), Answers: []sheet.Flag{keepFlag},
 				Cause: "this ID has a contact with another name or address, who would get the ticket; if the row is another person, " +
 					"give it another ID"})
@@ -315,12 +316,12 @@ func (p *Plan) noteMissedTickets() {
 		}
 
 		if g.stored != nil && g.stored.Undeliverable { // resending would double the messages that are waiting
-			retried.add(g.rows[0].location)
+			retried.add(p.locate(g))
 		} else {
-			late.addGuest(g)
+			late.addGuest(p.locate(g), g.customer)
 		}
 		if g.stored != nil && g.stored.SignIn && !g.change().SignIn {
-			lockedOut.addGuest(g)
+			lockedOut.addGuest(p.locate(g), g.customer)
 		}
 	}
 	if !p.options.SendsMail {

@@ -115,7 +115,7 @@ func (p *Plan) findResembling(e *eventGuests) {
 		for _, t := range traits {
 			// If all rows of g are cancelled, a relative's own booking is not in question.
 			found := absent[t]
-			if len(found) > 0 && (len(g.rows) > 0 || sheet.IsGenerated(found[0]) && p.stateOf(guest{e.key, found[0]}).booked) {
+			if len(found) > 0 && (g.isComing || sheet.IsGenerated(found[0]) && p.stateOf(guest{e.key, found[0]}).booked) {
 				doubts[g] = doubt{found, "has the name or the address of"}
 				break
 			}
@@ -139,7 +139,7 @@ func (p *Plan) findAliases(ctx context.Context, cluster Cluster, events []*event
 		before := len(rows)
 		for _, g := range e.guests {
 			if _, isInDoubt := e.doubts[g]; g.isOpen() && !isInDoubt {
-				rows = append(rows, g.first.index)
+				rows = append(rows, int(g.first))
 			}
 		}
 		for i := before; i < len(rows); i += 1 + (len(rows)-before)/sampleRows {
@@ -160,7 +160,7 @@ func (p *Plan) findAliases(ctx context.Context, cluster Cluster, events []*event
 	taken := doubtedGuests(events...)
 	for _, alias := range found {
 		g := p.roster.byRow[alias.Row]
-		doubts, other := byKey[g.event].doubts, guest{g.event, alias.Customer}
+		doubts, other := byKey[*g.event].doubts, g.as(alias.Customer)
 		if _, isInDoubt := doubts[g]; !isInDoubt && !taken[other] && !isStranger(g.Contact, p.roster.contacts[alias.Customer]) {
 			doubts[g] = doubt{[]dems.UserID{alias.Customer}, "would, by other columns, have the ID of"}
 			taken[other] = true
@@ -191,7 +191,7 @@ func (p *Plan) knownAliases(ctx context.Context, cluster Cluster, rows []int, wa
 	if err != nil {
 		return nil, err
 	}
-	guestOf := func(alias sheet.Alias) guest { return guest{p.roster.byRow[alias.Row].event, alias.Customer} }
+	guestOf := func(alias sheet.Alias) guest { return p.roster.byRow[alias.Row].as(alias.Customer) }
 
 	hashes := make([]uint64, len(written))
 	for i, alias := range written {
@@ -244,7 +244,7 @@ func (p *Plan) findIndistinct(e *eventGuests) {
 	wasImported := p.wasImported(e)
 	added := slices.DeleteFunc(slices.Clone(e.guests), func(g *listedGuest) bool {
 		_, isInDoubt := doubts[g]
-		return !g.isOpen() || isInDoubt || len(g.rows) == 0 || g.source == sheet.WrittenID || g.source == sheet.OthersNumber && wasImported
+		return !g.isOpen() || isInDoubt || !g.isComing || g.source == sheet.WrittenID || g.source == sheet.OthersNumber && wasImported
 	})
 	lacksContact := func(customer dems.UserID) bool { return p.roster.contacts[customer] == nil }
 	if !wasImported && len(added) != len(unexplained) && !slices.ContainsFunc(vague, lacksContact) {
@@ -290,7 +290,7 @@ func (p *Plan) askWhetherSame(g *listedGuest, d doubt, isClear bool) {
 	}
 
 	state := "is booked, but is not in the file"
-	if p.hasLeft(guest{g.event, other}) {
+	if p.hasLeft(g.as(other)) {
 		state = "has cancelled"
 	}
 	problem := &sheet.Problem{Kind: string(SimilarGuest), Answers: []sheet.Flag{sameGuestFlag, otherGuestFlag},

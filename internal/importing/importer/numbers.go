@@ -37,7 +37,7 @@ func (p *Plan) matchNumbers(ctx context.Context, cluster Cluster) error {
 				if g.resembles(stored) {
 					p.claimGuest(g, g.written)
 				}
-			case e.hasOldNumbers && p.isInherited(e.key) && !(p.storesContacts() && g.hasContact() && p.stateOf(guest{g.event, g.written}).booked):
+			case e.hasOldNumbers && p.isInherited(e.key) && !(p.storesContacts() && g.hasContact() && p.stateOf(g.as(g.written)).booked):
 				p.claimGuest(g, g.written) // with a contact, a mistake would give this guest the tickets of another
 			}
 		}
@@ -47,7 +47,7 @@ func (p *Plan) matchNumbers(ctx context.Context, cluster Cluster) error {
 
 // hasBookedNumber reports whether the customer with the number of g may be the guest of g.
 func (p *Plan) hasBookedNumber(g *listedGuest) bool {
-	number := guest{g.event, g.written}
+	number := g.as(g.written)
 	return g.source == sheet.OthersNumber && p.isKnown(number) && p.mayClaim(g, g.written)
 }
 
@@ -61,7 +61,7 @@ func (p *Plan) wasImportedByNumber(e *eventGuests) bool {
 		if hasNumber {
 			known++
 		}
-		if hasNumber || len(g.rows) > 0 {
+		if hasNumber || g.isComing {
 			isKnown = append(isKnown, hasNumber)
 		}
 	}

@@ -224,12 +224,16 @@ func (p *Plan) Blocked() bool {
 func (p *Plan) collect() error {
 	hasBookings := p.reading.HasBookings()
 	if p.reading.IdentifiesPeople() {
-		p.roster = &roster{byRow: make([]*listedGuest, p.file.Rows), contacts: make(map[dems.UserID]*dems.Contact)}
+		p.roster = newRoster(p.file.Rows)
 	}
 
 	for row, err := range p.reading.RowsWithContacts() {
 		if err != nil {
 			return err
+		}
+
+		if p.roster != nil {
+			p.roster.locations.add(row.Location)
 		}
 
 		command := &row.Command

@@ -173,15 +173,15 @@ func (p *Plan) newLinks() map[dems.EventKey]map[uint64]dems.UserID {
 	links := make(map[dems.EventKey]map[uint64]dems.UserID)
 	for g := range p.roster.all() {
 		needsLink := g.isBorrowed || g.source == sheet.OthersNumber && g.customer == g.written
-		isUsed := p.isKnown(guest{g.event, g.customer}) || p.hasValidRow(g)
-		if !needsLink || !isUsed || !p.mayExist(g.event) || p.records[g.event].link(g.hash) == g.customer {
+		isUsed := p.isKnown(g.as(g.customer)) || p.hasValidRow(g)
+		if !needsLink || !isUsed || !p.mayExist(*g.event) || p.records[*g.event].link(g.hash) == g.customer {
 			continue
 		}
 
-		if links[g.event] == nil {
-			links[g.event] = make(map[uint64]dems.UserID)
+		if links[*g.event] == nil {
+			links[*g.event] = make(map[uint64]dems.UserID)
 		}
-		links[g.event][g.hash] = g.customer
+		links[*g.event][g.hash] = g.customer
 	}
 	return links
 }

@@ -23,11 +23,12 @@ import (
 
 // roster has the guests of a list of people.
 type roster struct {
-	byRow  []*listedGuest // nil for the rows without a guest
-	events []*eventGuests // in the order of the file
+	byRow     []*listedGuest                   // nil for the rows without a guest
+	events    []*eventGuests                   // in the order of the file
+	keys      map[dems.EventKey]*dems.EventKey // one copy of each
+	locations rowLocations
 
-	// contacts has the stored contact of each customer who was asked for, or nil.
-	contacts map[dems.UserID]*dems.Contact
+	contacts map[dems.UserID]*dems.Contact // those that have been read
 	accounts AccountCounts
 }
 
@@ -41,56 +42,19 @@ type eventGuests struct {
 	hasOldNumbers bool // see wasImportedByNumber
 }
 
-// listedGuest is the rows of one event that yield the same ID.
-type listedGuest struct {
-	sheet.Contact
-	rows       []guestRow      // without the cancelled ones
-	first      guestRow        // which may be cancelled
-	companions []sheet.Contact // of rows that describe other people, and have seats of their own
-	orderID    string          // that the first row specifies
-
-	event    dems.EventKey
-	written  dems.UserID // the ID in the row, which releases before 0.13.0 have used as it is
-	hash     uint64      // from which a new ID is generated; keyed from feature level 11 on
-	customer dems.UserID // not valid until it is decided
-	stored   *dems.Contact
-	conflict Conflict
-
-	source sheet.IDSource
-	// isBorrowed says that customer is not an ID that the row yields, but that of an account or of a corrected guest.
-	isBorrowed    bool
-	isCorrection  bool // the user has just said that the row corrects that guest
-	isCovered     bool // the customer's seats are those of the row, although they are not in its order
-	isInParty     bool // the first row has a seat of its own, even beside other rows of the same ID
-	isErased      bool // the contact must not be stored again
-	missesTickets bool // the file has a new address for a guest who has already booked
-}
-
-type guestRow struct {
-	location sheet.Location
-	index    int
-}
-
-// ownID returns the ID that g gets as a new guest.
-func (g *listedGuest) ownID() dems.UserID {
-	if g.source == sheet.WrittenID {
-		return g.written
+func newRoster(rows int) *roster {
+	return &roster{
+		byRow: make([]*listedGuest, rows), keys: make(map[dems.EventKey]*dems.EventKey), contacts: make(map[dems.UserID]*dems.Contact),
 	}
-	return sheet.GeneratedID(g.written.City, g.hash)
 }
 
-// unkeyedID is like ownID, but below feature level 11.
-func (g *listedGuest) unkeyedID() dems.UserID {
-	if g.source != sheet.OthersNumber {
-		return g.written
+// share returns the roster's copy of key.
+func (r *roster) share(key dems.EventKey) *dems.EventKey {
+	if r.keys[key] == nil {
+		r.keys[key] = new(key)
 	}
-	return sheet.GeneratedID(g.written.City, sheet.GuestHash(g.written, g.source, g.event))
+	return r.keys[key]
 }
-
-func (g *listedGuest) hasContact() bool { return g.Name != "" || g.Address.Typed != "" }
-
-// isOpen reports whether it is still undecided who g is.
-func (g *listedGuest) isOpen() bool { return !g.customer.Valid() }
 
 // listGuest enters a booking row in the roster.
 func (p *Plan) listGuest(row *sheet.Row) {
@@ -100,14 +64,14 @@ func (p *Plan) listGuest(row *sheet.Row) {
 	}
 
 	g := &listedGuest{
-		Contact: row.Contact, first: guestRow{row.Location, row.Index}, event: command.Event, written: command.Customer, source: row.Source,
-		isInParty: command.OrderID != "" || command.Ticket != 0 || command.Places != "",
+		Contact: row.Contact, event: p.roster.share(command.Event), written: command.Customer, source: row.Source,
+		first: int32(row.Index), isComing: !row.Cancelled, isInParty: command.OrderID != "" || command.Ticket != 0 || command.Places != "",
 	}
-	if !row.LacksOrder {
-		g.orderID = command.OrderID
+	if g.Address.Canonical == g.Address.Typed { // keep only one copy
+		g.Address.Canonical = g.Address.Typed
 	}
-	if !row.Cancelled {
-		g.rows = []guestRow{g.first}
+	if command.OrderID != "" && !row.LacksOrder {
+		g.extend().orderID = command.OrderID
 	}
 	p.roster.byRow[row.Index] = g
 }
@@ -188,7 +152,7 @@ func (p *Plan) groupGuests() {
 		*eventGuests
 		byID map[dems.UserID]*listedGuest
 	}
-	lists := make(map[dems.EventKey]list)
+	lists := make(map[*dems.EventKey]list)
 	distinction := p.reading.Distinction()
 
 	for index, g := range p.roster.byRow {
@@ -196,15 +160,15 @@ func (p *Plan) groupGuests() {
 			continue
 		}
 		if w := p.wishes[index]; w != nil {
-			g.event = w.key
+			g.event = p.roster.share(w.key)
 		}
 
 		l, exists := lists[g.event]
 		if !exists {
-			l = list{&eventGuests{key: g.event}, make(map[dems.UserID]*listedGuest)}
+			l = list{&eventGuests{key: *g.event}, make(map[dems.UserID]*listedGuest)}
 			lists[g.event] = l
 			p.roster.events = append(p.roster.events, l.eventGuests)
-			p.watch(g.event)
+			p.watch(*g.event)
 		}
 
 		if earlier := l.byID[g.written]; earlier != nil {
@@ -220,44 +184,39 @@ func (p *Plan) groupGuests() {
 // joinGuest adds row, the guest of a single row, to g, who has the same ID. distinction is from sheet.Reading.Distinction.
 func (p *Plan) joinGuest(g, row *listedGuest, distinction *sheet.Flag) {
 	switch {
-	case len(row.rows) == 0 || p.invalid[row.first.index]:
+	case !row.isComing || p.invalid[row.first]:
 		return
-	case len(g.rows) == 0: // the earlier rows are cancelled
-		g.Contact = row.Contact
-		g.orderID = row.orderID
+	case !g.isComing: // the earlier rows are cancelled
+		*g = *row
+		return
 	case !g.merge(row.Contact) && row.isInParty:
-		g.companions = append(g.companions, row.Contact)
+		g.extend().companions = append(g.companions(), row.Contact)
 	case !g.merge(row.Contact):
 		p.rejectSharedID(row, g)
 		return
 	case distinction != nil && !row.isInParty && g.event.ID.Valid() && p.options.Similar != Update:
 		same := sheet.Flag{Name: FlagSimilar, Value: string(Update), Why: "they are the same guest, who gets one booking"}
 		p.askAbout(row, &sheet.Problem{Kind: "namesake", Answers: []sheet.Flag{*distinction, same},
-			Cause: fmt.Sprintf("%s yields the same customer ID, so this row would add no seat", g.rows[0].location)})
+			Cause: fmt.Sprintf("%s yields the same customer ID, so this row would add no seat", p.locate(g))})
 		return
 	}
-	g.rows = append(g.rows, row.first)
+	g.addRows(row)
 }
 
 // rejectSharedID rejects the rows of other, who has the ID of g, but is another person.
 func (p *Plan) rejectSharedID(other, g *listedGuest) {
 	p.askAbout(other, &sheet.Problem{Kind: "shared ID", Fix: p.reading.PeopleThatDiffer(other.Contact, g.Contact),
 		Cause: fmt.Sprintf("%s has the same customer ID, but another name or address, so the two would become one guest: "+
-			"if they are different people, give them different IDs; otherwise, remove the outdated row", g.rows[0].location)})
+			"if they are different people, give them different IDs; otherwise, remove the outdated row", p.locate(g))})
 }
 
-// askAbout rejects each valid row of g with a copy of problem. If all rows of g are cancelled, it rejects the first.
+// askAbout rejects each valid row of g with a copy of problem.
 func (p *Plan) askAbout(g *listedGuest, problem *sheet.Problem) {
-	rows := g.rows
-	if len(rows) == 0 {
-		rows = []guestRow{g.first}
-	}
-
-	for _, row := range rows {
-		if !p.invalid[row.index] {
+	for _, index := range g.rows() {
+		if !p.invalid[index] {
 			ofRow := *problem
-			ofRow.Location = row.location
-			p.reject(row.index, &ofRow)
+			ofRow.Location = p.roster.locations.of(index)
+			p.reject(int(index), &ofRow)
 		}
 	}
 }
@@ -267,7 +226,7 @@ func (p *Plan) keyGuests(ctx context.Context, cluster Cluster) error {
 	var hashes []uint64
 	for g := range p.roster.all() {
 		if g.source != sheet.WrittenID {
-			hashes = append(hashes, sheet.GuestHash(g.written, g.source, g.event))
+			hashes = append(hashes, sheet.GuestHash(g.written, g.source, *g.event))
 		}
 	}
 	keyed, err := p.keyHashes(ctx, cluster, hashes)
@@ -277,7 +236,7 @@ func (p *Plan) keyGuests(ctx context.Context, cluster Cluster) error {
 
 	for g := range p.roster.all() {
 		if g.source == sheet.WrittenID {
-			g.hash = sheet.GuestHash(g.written, g.source, g.event)
+			g.hash = sheet.GuestHash(g.written, g.source, *g.event)
 		} else {
 			g.hash, keyed = keyed[0], keyed[1:]
 		}
@@ -301,9 +260,9 @@ func (p *Plan) matchIDs(ctx context.Context, cluster Cluster) error {
 	var candidates []guest
 	for g := range p.roster.all() {
 		if !p.manages(g.event.ID.City) {
-			link := p.records[g.event].link(g.hash)
-			candidates = append(candidates, guest{g.event, g.ownID()}, guest{g.event, g.unkeyedID()})
-			candidates = append(candidates, guest{g.event, g.written}, guest{g.event, link})
+			link := p.records[*g.event].link(g.hash)
+			candidates = append(candidates, g.as(g.ownID()), g.as(g.unkeyedID()))
+			candidates = append(candidates, g.as(g.written), g.as(link))
 		}
 	}
 	if err := p.lookUp(ctx, cluster, candidates); err != nil {
@@ -312,18 +271,18 @@ func (p *Plan) matchIDs(ctx context.Context, cluster Cluster) error {
 
 	for g := range p.roster.all() {
 		switch own := g.ownID(); {
-		case p.isKnown(guest{g.event, own}):
+		case p.isKnown(g.as(own)):
 			p.claimGuest(g, own)
-		case (g.source == sheet.PersonHash || p.isInherited(g.event)) && p.isKnown(guest{g.event, g.unkeyedID()}):
+		case (g.source == sheet.PersonHash || p.isInherited(*g.event)) && p.isKnown(g.as(g.unkeyedID())):
 			p.claimGuest(g, g.unkeyedID())
 		case g.source == sheet.WrittenID: // no other row may stand for this customer
-			p.updateState(guest{g.event, own}, func(state *guestState) { state.claimed = true })
+			p.updateState(g.as(own), func(state *guestState) { state.claimed = true })
 		}
 	}
 
 	// Links come second, because a file may have both the corrected row and the one that it corrects.
 	for g := range p.roster.open() {
-		if link := p.records[g.event].link(g.hash); link.Valid() && p.mayClaim(g, link) {
+		if link := p.records[*g.event].link(g.hash); link.Valid() && p.mayClaim(g, link) {
 			p.claimGuest(g, link)
 		}
 	}
@@ -339,7 +298,7 @@ func (p *Plan) checkOwners(ctx context.Context, cluster Cluster) error {
 		if g.isOpen() || g.source == sheet.PersonHash || g.Address.Typed == "" || p.options.Similar == Update {
 			continue
 		}
-		if isComing := len(g.rows) > 0; isComing == p.hasLeft(guest{g.event, g.customer}) || isComing && g.isBorrowed {
+		if g.isComing == p.hasLeft(g.as(g.customer)) || g.isComing && g.isBorrowed {
 			guests = append(guests, g)
 			customers = append(customers, g.customer)
 		}
@@ -371,17 +330,17 @@ func (p *Plan) isKnown(g guest) bool { return p.stateOf(g).booked || p.hasLeft(g
 // mayClaim reports whether g can stand for customer. Two IDs in a file are two seats, even if they have the same name,
 // so two guests share a customer only if that customer already has the order of the second.
 func (p *Plan) mayClaim(g *listedGuest, customer dems.UserID) bool {
-	return !p.stateOf(guest{g.event, customer}).claimed || g.orderID != "" && !p.lacksOrder(g, customer)
+	return !p.stateOf(g.as(customer)).claimed || g.orderID() != "" && !p.lacksOrder(g, customer)
 }
 
 // lacksOrder reports whether g has an order that customer does not have at the event.
 func (p *Plan) lacksOrder(g *listedGuest, customer dems.UserID) bool {
-	return g.orderID != "" && !p.hasOrder(guest{g.event, customer}, g.orderID)
+	return g.orderID() != "" && !p.hasOrder(g.as(customer), g.orderID())
 }
 
 // claimGuest decides that g is customer.
 func (p *Plan) claimGuest(g *listedGuest, customer dems.UserID) {
-	at := guest{g.event, customer}
+	at := g.as(customer)
 	g.customer = customer
 	g.isBorrowed = customer != g.written && customer != g.ownID() && customer != g.unkeyedID()
 	g.isCovered = g.isBorrowed && p.stateOf(at).booked && p.lacksOrder(g, customer)
@@ -392,8 +351,7 @@ func (p *Plan) claimGuest(g *listedGuest, customer dems.UserID) {
 func (p *Plan) readContacts(ctx context.Context, cluster Cluster, customers []dems.UserID) error {
 	stored := p.roster.contacts
 	customers = slices.DeleteFunc(customers, func(customer dems.UserID) bool {
-		_, isAsked := stored[customer]
-		return isAsked || !p.options.User.IsManager()
+		return stored[customer] != nil || !p.options.User.IsManager()
 	})
 
 	slices.SortFunc(customers, dems.UserID.Compare)
@@ -401,9 +359,6 @@ func (p *Plan) readContacts(ctx context.Context, cluster Cluster, customers []de
 		found, err := cluster.Contacts(ctx, some)
 		if err := cmp.Or(err, p.file.Proceed()); err != nil {
 			return err
-		}
-		for _, customer := range some {
-			stored[customer] = nil
 		}
 		for i := range found {
 			stored[found[i].Customer] = &found[i]
@@ -419,7 +374,7 @@ func (p *Plan) BorrowedIDs() iter.Seq2[int, dems.UserID] {
 			return
 		}
 		for g := range p.roster.all() {
-			if g.isBorrowed && !yield(g.first.index, g.customer) {
+			if g.isBorrowed && !yield(int(g.first), g.customer) {
 				return
 			}
 		}

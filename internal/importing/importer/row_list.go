@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"dems"
+
 	"dems/internal/importing/sheet"
 )
 
@@ -18,9 +20,9 @@ type rowList struct {
 
 func (l *rowList) add(location sheet.Location) { l.addText(location.String()) }
 
-// addGuest adds the first row of g with the customer ID, for advice that needs the ID.
-func (l *rowList) addGuest(g *listedGuest) {
-	l.addText(fmt.Sprintf("%s (%s)", g.rows[0].location, g.customer))
+// addGuest adds a row with its customer, for advice that needs the ID.
+func (l *rowList) addGuest(location sheet.Location, customer dems.UserID) {
+	l.addText(fmt.Sprintf("%s (%s)", location, customer))
 }
 
 func (l *rowList) addText(text string) {

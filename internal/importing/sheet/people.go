@@ -3,7 +3,6 @@ package sheet
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -31,7 +30,8 @@ func IsGenerated(customer dems.UserID) bool { return generatedName.MatchString(c
 
 // GeneratedID returns the customer ID in city for hash.
 func GeneratedID(city dems.City, hash uint64) dems.UserID {
-	return dems.UserID{City: city, Role: dems.Customer, Name: fmt.Sprintf(generatedPrefix+"%016x", hash)}
+	name, _ := dems.GuestKey(hash).AppendText(append(make([]byte, 0, 32), generatedPrefix...)) // it never fails
+	return dems.UserID{City: city, Role: dems.Customer, Name: string(name)}
 }
 
 // GuestHash returns the hash from which the ID of a guest at event is generated. customer and source are those of a row.
