@@ -114,8 +114,15 @@ func (p *Plan) findAccounts(ctx context.Context, cluster Cluster) (map[string][]
 // findAbsent sets e.absent to the customers whom no row stands for, although they have seats at the event. It adds those
 // of accounts that have given up their seats.
 func (p *Plan) findAbsent(e *eventGuests, accounts map[string][]dems.UserID) {
+	if record := p.records[e.key]; record != nil {
+		e.linked = make(map[dems.UserID]bool)
+		for _, customer := range record.Links {
+			e.linked[customer] = true
+		}
+	}
+
 	for customer, state := range p.booked[e.key].all() {
-		if state.booked && !state.claimed && (p.options.Accounts != Ignore || sheet.IsGenerated(customer)) {
+		if state.booked && !state.claimed && (p.options.Accounts != Ignore || e.isImported(customer)) {
 			e.absent = append(e.absent, customer)
 		}
 	}
@@ -194,7 +201,7 @@ func nameKey(name string) string {
 func (p *Plan) noteAbsent(e *eventGuests) {
 	var absent rowList
 	for _, customer := range e.absent {
-		if at := (guest{e.key, customer}); sheet.IsGenerated(customer) && p.stateOf(at).booked && !p.stateOf(at).claimed {
+		if at := (guest{e.key, customer}); e.isImported(customer) && p.stateOf(at).booked && !p.stateOf(at).claimed {
 			absent.addText(customer.String())
 		}
 	}

@@ -32,7 +32,7 @@ func (p *Plan) indexAbsent(e *eventGuests) map[trait][]dems.UserID {
 			continue
 		}
 		for _, t := range traitsOf(stored.Name, canonicalAddress(stored)) {
-			if t.address != "" || sheet.IsGenerated(customer) {
+			if t.address != "" || e.isImported(customer) {
 				absent[t] = append(absent[t], customer)
 			}
 		}
@@ -115,7 +115,7 @@ func (p *Plan) findResembling(e *eventGuests) {
 		for _, t := range traits {
 			// If all rows of g are cancelled, a relative's own booking is not in question.
 			found := absent[t]
-			if len(found) > 0 && (g.isComing || sheet.IsGenerated(found[0]) && p.stateOf(guest{e.key, found[0]}).booked) {
+			if len(found) > 0 && (g.isComing || e.isImported(found[0]) && p.stateOf(guest{e.key, found[0]}).booked) {
 				doubts[g] = doubt{found, "has the name or the address of"}
 				break
 			}
@@ -178,7 +178,7 @@ func (p *Plan) mayHaveAliases(e *eventGuests) bool {
 		return e.key.Valid() && !p.wasImported(e) && e.guests[0].source != sheet.WrittenID
 	}
 
-	mayBeImported := func(customer dems.UserID) bool { return sheet.IsGenerated(customer) || p.isInherited(e.key) }
+	mayBeImported := func(customer dems.UserID) bool { return e.isImported(customer) || p.isInherited(e.key) }
 	someHaveLeft := p.records[e.key] != nil && len(p.records[e.key].Left) > 0
 	return slices.ContainsFunc(e.absent, mayBeImported) || someHaveLeft && !p.wasImported(e)
 }
@@ -228,7 +228,7 @@ func (p *Plan) findIndistinct(e *eventGuests) {
 	doubts, taken := e.doubts, doubtedGuests(e)
 	var unexplained, vague []dems.UserID
 	for _, customer := range e.absent {
-		if !sheet.IsGenerated(customer) || taken[guest{e.key, customer}] || !p.stateOf(guest{e.key, customer}).booked {
+		if !e.isImported(customer) || taken[guest{e.key, customer}] || !p.stateOf(guest{e.key, customer}).booked {
 			continue
 		}
 		unexplained = append(unexplained, customer)

@@ -35,11 +35,17 @@ type roster struct {
 // eventGuests are the guests that a file has for one event. Rows whose event was not found have a key without an ID.
 type eventGuests struct {
 	key    dems.EventKey
-	guests []*listedGuest // in the order of the file
-	absent []dems.UserID  // see findAbsent
+	guests []*listedGuest       // in the order of the file
+	linked map[dems.UserID]bool // the customers of the event's links
+	absent []dems.UserID        // see findAbsent
 	doubts map[*listedGuest]doubt
 
 	hasOldNumbers bool // see wasImportedByNumber
+}
+
+// isImported reports whether an import has booked customer for a row without a customer ID.
+func (e *eventGuests) isImported(customer dems.UserID) bool {
+	return sheet.IsGenerated(customer) || e.linked[customer]
 }
 
 func newRoster(rows int) *roster {

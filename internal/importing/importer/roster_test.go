@@ -379,6 +379,14 @@ func TestGuestWhoHasCancelledIsSkipped(t *testing.T) {
 	}
 }
 
+func TestCorrectedRowOfAnErasedAccountAsks(t *testing.T) {
+	s := newStory(t, 11, byPerson)
+	s.register("TORC:a")
+	s.imports(people+zoe, "", 1)
+	s.erase(s.guest(0))
+	s.asks(people+"Zoë Roy,zoe@x.org\n", "", sameOrOther)
+}
+
 func TestErasedGuestIsNotStoredAgain(t *testing.T) {
 	s := newStory(t, 11, "contacts "+byPerson)
 	s.imports(people+ann+bob, "", 2)
@@ -400,6 +408,7 @@ func TestRowThatIsNowCancelledAsks(t *testing.T) {
 				s.imports(fmt.Sprintf(list, "Paid"), "", 2)
 
 				s.asks(refunded, "", "cancelled=cancel cancelled=keep")
+				s.asks(strings.ReplaceAll(refunded, "Paid", "Refunded"), "", "cancelled=cancel cancelled=keep")
 				s.imports(refunded, "cancelled=keep", 2)
 				if got := s.imports(refunded, "cancelled=cancel", 1); got.Removed != 1 || got.Total() != 3 {
 					s.t.Errorf("got %+v, want 1 of 3 rows removed", got)

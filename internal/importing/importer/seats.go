@@ -200,6 +200,8 @@ func (p *Plan) noteSeats(g guest, added dems.Party) {
 
 	switch {
 	case at >= 0:
+		has := dems.Item{Seats: lots[at].Seats, TicketTypes: lots[at].TicketTypes}
+		lots[at].TicketTypes = joinTypes(has, dems.Item{Seats: added.Seats, TicketTypes: added.TicketTypes})
 		lots[at].Seats += added.Seats
 		lots[at].Places = joinPlaces(lots[at].Places, added.Places)
 		p.seats[g] = lots

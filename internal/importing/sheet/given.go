@@ -100,7 +100,9 @@ func (l *layout) checkChosen() {
 		isWanted := func(sample string) bool { return slices.Contains(wanted, plainValue(sample)) }
 
 		mayBeMet := len(values.samples) == maxSamples || values.filled < l.rows && isWanted("")
-		if wanted != nil && l.rows > 0 && !mayBeMet && !slices.ContainsFunc(values.samples, isWanted) {
+		// If all guests have been refunded, Paid is no typing error, and the import must ask about their tickets.
+		isCalledOff := values.only(mayCancel) && slices.ContainsFunc(wanted, mayAgree)
+		if wanted != nil && l.rows > 0 && !mayBeMet && !isCalledOff && !slices.ContainsFunc(values.samples, isWanted) {
 			l.refuse(nil, "no row matches: the column %s has %s; correct --only", Excerpt(l.heading(i)), l.countValues(i))
 		}
 	}

@@ -122,6 +122,11 @@ func (l *layout) checkDated(options *Options) {
 		}, "the column %s suggests a guest list, but the rows may also be events", Excerpt(l.heading(title)))
 		return
 	}
+	if l.hasBookings() && l.index[colDate] >= 0 {
+		l.refuse(fix, "the column %s does not say which event of its day these guests are for: add an eventID column, or pass %s",
+			Excerpt(l.name(colDate)), fix)
+		return
+	}
 	l.refuse(fix, "the header has %s, but no eventID or date column: add one, or pass %s", listCells(l.cells), fix)
 }
 

@@ -86,18 +86,26 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 	return nil
 }
 
-// readHeldSeats calls each with one line for every held seat of event.
-func readHeldSeats(ctx context.Context, api *client.Client, event dems.EventKey, each func(dems.ExportLine) error) error {
+// readSeats calls each with one line for every booked seat of event, or for every held seat if kind is dems.ExportHold.
+func readSeats(ctx context.Context, api *client.Client, event dems.EventKey, kind dems.ExportKind, each func(dems.ExportLine) error) error {
+	list := api.ListBookings
+	if kind == dems.ExportHold {
+		list = api.ListHolds
+	}
+
 	for after, more := uint64(0), true; more; more = after != 0 {
-		result, err := api.ListHolds(ctx, event, after, dems.MaxPage)
+		result, err := list(ctx, event, after, dems.MaxPage)
 		if err != nil {
 			return err
 		}
 		after = result.Next
 
 		for _, seat := range result.Bookings {
-			line := dems.ExportLine{Kind: dems.ExportHold, Event: dems.EventView{Key: event}, Customer: seat.Customer, Expires: seat.Expires}
-			line.Party = dems.Party{Category: seat.Category, OrderID: seat.OrderID, Places: dems.NewPlaceList(seat.Place)}
+			line := dems.ExportLine{Kind: kind, Event: dems.EventView{Key: event}, Customer: seat.Customer, Expires: seat.Expires}
+			line.Party = dems.Party{
+				Category: seat.Category, OrderID: seat.OrderID, Places: dems.NewPlaceList(seat.Place),
+				TicketTypes: dems.NewTicketTypes(seat.TicketType).OrNone(),
+			}
 			if err := each(line); err != nil {
 				return err
 			}

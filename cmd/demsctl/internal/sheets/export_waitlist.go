@@ -124,7 +124,7 @@ func schedulesOfHolders(ctx context.Context, api *client.Client, event *dems.Eve
 	}
 
 	seen := make(map[dems.UserID]bool)
-	err := readHeldSeats(ctx, api, event.Key(), func(seat dems.ExportLine) error {
+	err := readSeats(ctx, api, event.Key(), dems.ExportHold, func(seat dems.ExportLine) error {
 		if news.MayBeOffer(&event.Details, seat.OrderID) && !seen[seat.Customer] {
 			seen[seat.Customer] = true
 			reads = append(reads, dems.Command{Op: dems.GetBookingSchedule, Customer: seat.Customer})

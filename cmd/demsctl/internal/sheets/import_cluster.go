@@ -47,9 +47,12 @@ func (c importCluster) Read(ctx context.Context, query importer.Query, each func
 	}
 
 	for event, bookings := range query.Events {
-		err := readOneEvent(ctx, c.api, event, bookings, each)
+		err := readEventLines(ctx, c.api, event, false, knownOnly(each))
+		if err == nil && bookings {
+			err = readSeats(ctx, c.api, event, dems.ExportBooking, each)
+		}
 		if err == nil && bookings && query.Holds {
-			err = readHeldSeats(ctx, c.api, event, each)
+			err = readSeats(ctx, c.api, event, dems.ExportHold, each)
 		}
 		if err == nil && bookings && query.Waits {
 			err = c.readWaitLines(ctx, event, each)

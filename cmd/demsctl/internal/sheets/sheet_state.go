@@ -47,13 +47,8 @@ func readStateLines(ctx context.Context, api *client.Client, each func(client.Ex
 	return err
 }
 
-// readOneEvent calls each for event, and then for its bookings if bookings is true. It requires the manager role.
-func readOneEvent(ctx context.Context, api *client.Client, event dems.EventKey, bookings bool,
-	each func(dems.ExportLine) error) error {
-	return readEventLines(ctx, api, event, bookings, knownOnly(each))
-}
-
-// readEventLines is like readOneEvent, but includes the data from a newer cluster that this version doesn't know.
+// readEventLines calls each for event, and then for its bookings if bookings is true. It requires the manager role. The
+// lines include the data from a newer cluster that this version doesn't know.
 func readEventLines(ctx context.Context, api *client.Client, event dems.EventKey, bookings bool,
 	each func(client.ExportedLine) error) error {
 	result, err := api.GetEvent(ctx, event)

@@ -141,7 +141,10 @@ func (s *session) readSeats(ctx context.Context, event dems.EventKey, kind dems.
 
 		for _, seat := range page.Seats {
 			line := dems.ExportLine{Kind: kind, Event: dems.EventView{Key: event}, Customer: seat.Customer}
-			line.Party = dems.Party{Category: seat.Category, OrderID: seat.OrderID, Places: dems.NewPlaceList(seat.Place)}
+			line.Party = dems.Party{
+				Category: seat.Category, OrderID: seat.OrderID, Places: dems.NewPlaceList(seat.Place),
+				TicketTypes: dems.NewTicketTypes(seat.TicketType).OrNone(),
+			}
 			if err := each(line); err != nil {
 				return err
 			}
