@@ -482,3 +482,10 @@ func TestNumbersWithoutContactsCountOnlyAsAWholeList(t *testing.T) {
 	s.asks("Member ID\n11\n12\n", "", sameOrOther)
 	s.imports("Member ID\n11\n12\n", "similar=update", 2)
 }
+
+func TestRowWithoutAPersonBlamesHerColumn(t *testing.T) {
+	plan := newChessClub(t).plan("Name,Seats\nAnn,1\n,1\n", forChess, "column=Name=person")
+	if groups := plan.Problems.Groups; len(groups) != 1 || groups[0].Examples[0].Column != "Name" {
+		t.Errorf("got the problems %q, want one in the column Name", plan.Problems.Lines(nil))
+	}
+}

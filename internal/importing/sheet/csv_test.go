@@ -94,6 +94,7 @@ func TestTables(t *testing.T) {
 
 		"":                                          "error: the file is empty",
 		"TORM040331,3":                              `error: no header was found: row 1 has "TORM040331", "3"`,
+		"Name,Email,Status":                         "error: no rows below the headings",
 		"title,seats\nJazz,3":                       "error: no eventID or date column",
 		"event,room,location\n":                     `error: "room" (B) and "location" (C) both give the venue`,
 		"event,seats\nTORM040331,1,200":             `error: row 2, column C, value "200": the row has more cells`,

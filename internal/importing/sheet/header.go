@@ -37,6 +37,8 @@ var (
 	errNoRows   = fmt.Errorf("%w: there are no rows", errNoHeader)
 )
 
+func namesPeople(c cell) bool { return isAboutPeople(c.text) }
+
 // findHeader returns the position of the header among rows: the first of those that name the most
 // columns. A title above it, such as "Event, Spring fair", names fewer, or has values beside its labels.
 func (ms Mappings) findHeader(rows []line) (int, error) {
@@ -54,6 +56,8 @@ func (ms Mappings) findHeader(rows []line) (int, error) {
 			"eventType, capacity, or for guests name, email, status", errNoHeader, rows[0].number, listCells(rows[0].cells))
 	case best < 0:
 		return 0, errNoRows
+	case !ms.identifies(rows[best].cells) && best == len(rows)-1 && slices.ContainsFunc(rows[best].cells, namesPeople):
+		return 0, fmt.Errorf("%w below the headings in row %d", errNoRows, rows[best].number)
 	case !ms.identifies(rows[best].cells):
 		return 0, fmt.Errorf("%w: row %d has %s, but no eventID or date column",
 			errNoHeader, rows[best].number, listCells(rows[best].cells))

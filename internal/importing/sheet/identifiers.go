@@ -150,6 +150,9 @@ func (p *rowParser) customer() dems.UserID {
 	}
 
 	switch valid := customer.Valid(); {
+	case !valid && p.row.Source == PersonHash:
+		p.fail(colPerson, "the cells that identify the guest are all empty: fill them in, or remove the row")
+		p.failed[colCustomer] = true
 	case !valid && (p.insteadOfNames != nil || likeAddress.MatchString(text)):
 		problem := p.fail(colCustomer, "enter a customer ID, not a name or an email address")
 		problem.Value = "" // errors end up in logs

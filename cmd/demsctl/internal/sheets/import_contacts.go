@@ -86,7 +86,7 @@ func describeContact(c importer.ContactChange, showsNames bool) string {
 
 	var action string
 	switch {
-	case c.Conflict == importer.SimilarGuest && showsNames:
+	case c.Conflict == importer.SimilarGuest && showsNames && c.PreviousName+c.PreviousEmail != "":
 		return fmt.Sprintf("%s: %s may already be booked as %s", c.Location, after, before)
 	case c.Conflict == importer.SimilarGuest:
 		return fmt.Sprintf("%s: this guest may already be booked under another name or address", c.Location)
