@@ -73,7 +73,7 @@ func TestGuestListIsPreviewedAsItIsImported(t *testing.T) {
 }
 
 // A second import must not create duplicates. If an event's type has changed, the preview asks what to do about the
-// similar event. If guests were imported by name, it recommends that column again, although a new list also gets the address.
+// similar event. It also asks if guests were imported by other columns.
 func TestCorrectedFilesSellNothingTwice(t *testing.T) {
 	s := newSite(t)
 	s.expect(200, s.requestAfterPreview("type=seminar", twoShows), twoShows, `"created":2`)
@@ -82,7 +82,10 @@ func TestCorrectedFilesSellNothingTwice(t *testing.T) {
 	const guests, event = "Name,Email\nAnn Lee,ann@example.org\nBob Smyth,bob@example.org\n", "set=event%3Dseminar/TOR:hamlet"
 	s.expect(200, previewImport+event, guests, `"value":"Email=person"`, `"value":"Name=person"`)
 	s.expect(200, s.requestAfterPreview(event+"&column=Name%3Dperson", guests), guests, `"booked":2`)
-	s.expect(200, previewImport+event, guests, `"value":"Name=person"`, lacks(`"value":"Email=person"`))
+
+	const byBoth = event + "&column=Name%3Dperson&column=Email%3Dperson"
+	s.expect(200, previewImport+byBoth, guests, lacks(`"plan"`), `"id":"similar"`)
+	s.expect(200, s.requestAfterPreview(byBoth+"&similar=update", guests), guests, `"booked":0`, `"unchanged":2`)
 }
 
 func TestUploadKnowsTicketTypes(t *testing.T) {
@@ -128,13 +131,13 @@ func TestPlanHasItsEffectOnce(t *testing.T) {
 
 	for customer, file := range map[string]string{"TORC:ann": guest, "TORC:bob": line} {
 		booking := "/v1/customers/" + customer + "/bookings/TOR:hamlet"
-		confirm := s.requestAfterPreview("", file)
+		confirm := s.requestAfterPreview("rebook=true", file) // otherwise a guest who has cancelled is skipped anyway
 		s.expect(200, confirm, file, `"booked":1`)
 		s.expect(200, "DELETE "+booking, "")
 
 		s.expect(200, confirm, file, `"booked":0`, `"unchanged":1`)
 		s.expect(404, "GET "+booking, "")
-		s.expect(200, s.requestAfterPreview("", file), file, `"booked":1`)
+		s.expect(200, s.requestAfterPreview("rebook=true", file), file, `"booked":1`)
 	}
 }
 
