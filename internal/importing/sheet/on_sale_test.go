@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// outcomeOf returns what becomes of the one row of table: "skipped" with its title, "paid", "free", or "?" and the first
-// flag of each answer.
+// outcomeOf describes how the only row of table is read. The result is "paid", "free", or "skipped" followed by the
+// title. For a question, it is "?" followed by the first flag of each answer.
 func outcomeOf(t *testing.T, table string, flags ...string) string {
 	t.Helper()
 
